@@ -4,6 +4,7 @@
 // Each round first sends honest datagrams, which are the baseline for CPU cost. The round then sends a batch of each
 // hostile kind while a new node joins the network. Hostile datagrams come from unvalidated senders, which never
 // respond, and from validated senders, which answer address challenges.
+/** Number of datagrams in a full run, which is enough to fill the log and every other bounded data structure. */
 //
 // The run fails if traffic amplification, memory use, memory growth, CPU time per datagram or join time exceeds its
 // limit.
@@ -31,9 +32,9 @@ const FULL_RUN_DATAGRAMS = 10_000_000;
 const DATAGRAMS = Number(process.argv[2] ?? FULL_RUN_DATAGRAMS);
 const SEED = Number(process.argv[3] ?? Date.now() % 2 ** 32);
 const NAMES = ['a', 'b', 'c'];
-/** Number of messages that each node publishes at startup. It exceeds the rumor IDs that the fuzzer forges. */
+/** Number of messages that each node publishes at startup. It is higher than any rumor ID that the fuzzer forges. */
 const INITIAL_MESSAGES = 1_100;
-/** Number of senders of each type. The unvalidated senders outnumber a node's limit on discovered peers. */
+/** Number of senders of each type. There are more unvalidated senders than a node can track as discovered peers. */
 const [UNVALIDATED_SENDERS, VALIDATED_SENDERS] = [1_100, 16];
 /**
  * `BATCH_SIZE` is the number of datagrams per packet kind and sender type in a round. `WINDOW_SIZE` is the number of
@@ -128,11 +129,15 @@ async function timeJoin(): Promise<number> {
 
 const costs = new Map<string, Cost>();
 
-/** Resolves when the nodes have responded to the latest report request, and so have read the preceding datagrams. */
+/**
+ * Resolves when all nodes have responded to the latest request for a report. By then, they have read every datagram
+ * that was sent before the request.
+ */
 let lastRead: Promise<unknown> = Promise.resolve();
 
 /**
- * Waits until the nodes have read all but the latest window, which they process while the next window is generated.
+ * Applies flow control by waiting until the nodes have read all but the latest window of datagrams. The nodes process
+ * that window while the fuzzer generates the next one.
  *
  * While a node joins, the fuzzer runs only a quarter of the time, so that the join time reflects the attack rather than
  * a shortage of CPUs.

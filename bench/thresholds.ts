@@ -24,7 +24,8 @@ const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'latency.*.tree.gossipsub-median-ratio': { atMost: 0.2 },
   'latency.*.tree.gossipsub-p99-ratio': { atMost: 0.3 },
   'latency.10.mongering.p99': { atMost: 100 },
-  // Low latency must not cost more datagrams than mongering needed when its 99th percentile was 1.3 s.
+  // Lower latency must not come at the cost of more traffic. The limit is the traffic of an earlier version of
+  // mongering, whose 99th percentile latency was 1.3 s.
   'latency.10.mongering.datagrams': { atMost: 5.2 },
   'in-sync.*.busiest': { atMost: 3 },
   // SendMessage throughput. The baseline is a nice-grpc echo server.

@@ -12,7 +12,7 @@ import { createLibp2p } from 'libp2p';
 
 const TOPIC = 'texts';
 
-// libp2p requires Node.js 22, but `Promise.withResolvers` is the only feature that it misses in Node.js 20.
+// Polyfill for `Promise.withResolvers`, the only Node.js 22 feature that libp2p needs and Node.js 20 lacks.
 Promise.withResolvers ??= () => {
   const resolvers = {};
   resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));

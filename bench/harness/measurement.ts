@@ -7,7 +7,10 @@ export type Metrics = Readonly<Record<string, number>>;
 /** One workload of a measurement. The jobs of a round run sequentially. */
 export interface Job {
   readonly name: string;
-  /** Set if the job sends no UDP datagrams, so that receive buffer overflows on the machine do not invalidate it. */
+  /**
+   * Set if the job sends no UDP datagrams. Its results then remain valid even if a UDP receive buffer overflows
+   * elsewhere on the machine.
+   */
   readonly hasNoDatagrams?: true;
   run(): Promise<Metrics>;
 }

@@ -13,8 +13,8 @@ export interface RowResult extends Distribution {
   readonly values: readonly number[];
   readonly threshold: Threshold | undefined;
   /**
-   * Whether the median meets the threshold. The verdict is `invalid` if the kernel dropped datagrams in every attempt
-   * of a job that the row uses, and `informational` if the row has no threshold.
+   * Whether the median meets the threshold. The verdict is `informational` if the row has no threshold. It is `invalid`
+   * if the row depends on a job during which the kernel dropped datagrams on every attempt.
    */
   readonly verdict: 'ok' | 'missed' | 'invalid' | 'informational';
 }

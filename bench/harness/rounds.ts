@@ -8,7 +8,10 @@ const MAX_ATTEMPTS = 5;
 
 export interface Rounds {
   readonly rounds: readonly Round[];
-  /** Names of the jobs for which the kernel dropped datagrams in every attempt of some round. */
+  /**
+   * Names of the jobs whose results are invalid because, in at least one round, the kernel dropped datagrams on every
+   * attempt.
+   */
   readonly invalidJobs: ReadonlySet<string>;
 }
 
@@ -34,8 +37,8 @@ export async function runRounds(
 }
 
 /**
- * Runs a job, and repeats it if the kernel's RcvbufErrors counter increased. Such a run measures the size of the socket
- * buffers rather than the program.
+ * Runs a job, and repeats it if the kernel dropped datagrams (RcvbufErrors increased). A run with drops is limited by
+ * the socket buffer size and says little about the program.
  */
 async function runJob(job: Job, log: (line: string) => void): Promise<{ metrics: Metrics; lost: boolean }> {
   for (let attempt = 1; ; attempt++) {

@@ -15,7 +15,7 @@ import { callOnce } from '../harness/process.js';
 const SIZES = [10_000, 100_000];
 const PACKET_MODES = { objects: false, encoded: true } as const;
 type PacketMode = keyof typeof PACKET_MODES;
-/** Networks with many rumors, for which the total time is measured, including setup. */
+/** Networks that spread many rumors. Their measured time includes the setup. */
 const MANY_RUMOR_NETWORKS = [
   { nodes: 1_000, rumors: 60 },
   { nodes: 10_000, rumors: 60 },

@@ -18,8 +18,8 @@ interface DownloadResult {
 }
 
 /**
- * Files that are downloaded before the timed download. V8 still recompiles code during each of these downloads, which
- * would take CPU time from the measurement.
+ * Files that are downloaded as a warm-up before the timed download. V8 keeps optimizing code throughout these
+ * downloads, which would otherwise distort the measurement.
  */
 const WARM_UP_FILES = ['first', 'second', 'third', 'fourth'];
 

@@ -45,7 +45,10 @@ const SCENARIOS: readonly Scenario[] = ['ring', 'regular:4'].flatMap((topology) 
   ),
 );
 
-/** Returns the configurations for a scenario. Trees and signatures do not affect printing, so they run without it. */
+/**
+ * Returns the node configurations to measure in a scenario. Scenarios that print output lines skip the tree and
+ * signature configurations, which do not affect the cost of printing.
+ */
 function networksIn({ lines }: Scenario): Network[] {
   return lines ? ['plain', 'extension'] : ['plain', 'extension', 'signed', 'keys', 'tree'];
 }

@@ -1,4 +1,5 @@
-// Measures how accurately the UDP proxy applies link delay and packet loss, against the machine's timer accuracy.
+// Measures how accurately the UDP proxy applies link delay and packet loss. The baseline is the accuracy of the
+// machine's timers.
 
 import { type Job, type Measurement, metricRow, type Row, readMetric } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';

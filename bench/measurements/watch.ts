@@ -3,11 +3,11 @@
 import { clientServerJob, connect, SERVER, SINGLE_NODE } from '../harness/connect.js';
 import { type Measurement, type Metrics, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 
-/** Number of messages for a single watcher, for each of ten watchers, and in the backlog. */
+/** Number of messages in each job: with a single watcher, with ten watchers, and when reading a backlog. */
 const [SINGLE_WATCHER_MESSAGES, TEN_WATCHER_MESSAGES, BACKLOG_MESSAGES] = [40_000, 8_000, 100_000];
 /**
- * Maximum number of messages by which the publisher may lead one watcher or ten watchers. With a larger lead, the
- * slowest watcher would fall behind and receive several messages per response.
+ * Maximum number of messages that the publisher may get ahead of the watchers, for one watcher and for ten. With a
+ * larger lead, the slowest watcher would fall behind and receive several messages per response.
  */
 const [MAX_LEAD_SINGLE, MAX_LEAD_TEN] = [8, 1];
 

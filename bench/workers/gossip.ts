@@ -47,7 +47,7 @@ handleRequests({
   },
 });
 
-/** Publishes the messages with indexes in [from, to) at once, and measures until every node has all of them. */
+/** Publishes the messages with indexes in [from, to) all at once, and measures the time until every node has them. */
 async function burst(nodes: readonly UdpNode[], origins: readonly UdpNode[], from: number, to: number): Promise<Burst> {
   const allDelivered = waitForEntries(nodes, to, BURST_TIMEOUT_MS);
   const [datagrams, cpu, start] = [countSentDatagrams(nodes), process.cpuUsage(), performance.now()];

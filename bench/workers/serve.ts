@@ -15,8 +15,8 @@ let bare: BareServer | undefined;
 let nodes: UdpNode[] = [];
 let published = 0;
 /**
- * Number of log messages that have been sent to at least one watcher. The server calls `wallTime` whenever it encodes a
- * message, so `countDeliveries` counts the calls with a new timestamp.
+ * Number of messages that have been sent to at least one watcher. The server calls `wallTime` whenever it encodes a
+ * message, so `countDeliveries` detects a new message by a call with a new timestamp.
  */
 let deliveredCount = 0;
 
@@ -59,7 +59,7 @@ handleRequests({
     bare?.begin(messages);
   },
 
-  /** Publishes messages on the first node, `each` per event-loop iteration. */
+  /** Publishes messages on the first node, in batches of `each` messages per event-loop iteration. */
   async feed({ messages, each }: { messages: number; each: number }) {
     for (const end = published + messages; published < end; await setImmediate())
       publishTo(Math.min(end, published + each));

@@ -1,5 +1,6 @@
-// Writes the V8 code cache of a program bundle after a typical workload: start a node, send it a message, and stop it.
-// The build runs this script in a child process so that a failing program cannot crash the build.
+// Runs a program bundle through a typical workload (start a node, send it a message, stop it) and then saves V8's
+// compiled code as a code cache. The build runs this script in a child process so that a failing program cannot crash
+// the build.
 //
 //   node scripts/build/code-cache.mjs BUNDLE
 import { closeSync, openSync, renameSync, writeFileSync } from 'node:fs';
@@ -21,7 +22,8 @@ async function main(bundlePath) {
 }
 
 /**
- * Imports the launcher's loader, because a code cache is valid only for exactly the same script.
+ * Imports the module with which the launcher loads the bundle. This script must load the bundle in the same way,
+ * because V8 accepts a code cache only for identical source text.
  *
  * @returns {Promise<typeof import('../../src/cli/launch/bundle.js')>}
  */

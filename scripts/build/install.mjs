@@ -1,11 +1,11 @@
 // Installs the packages in package-lock.json unless they are already installed.
 //
-//   node scripts/build/install.mjs run       the packages needed to build and run the program
-//   node scripts/build/install.mjs dev       also the tools for checks and tests
-//   node scripts/build/install.mjs run DIR   the packages of a directory that has its own lock file
+//   node scripts/build/install.mjs run       installs the packages needed to build and run the program
+//   node scripts/build/install.mjs dev       also installs the development dependencies
+//   node scripts/build/install.mjs run DIR   installs the packages of a directory that has its own lock file
 //
 // npm records the installed packages in node_modules/.package-lock.json. If that file lists every required package, the
-// script does nothing, so `run` does not remove the tools that `dev` installed.
+// script does nothing. As a result, `run` never removes the development dependencies that `dev` installed.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const QUIET_FLAGS = ['--no-audit', '--no-fund', '--no-update-notifier', '--logle
 
 const FIRST_RUN_MESSAGE =
   'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
-/** Explains the demo of `make run` while a new user waits for the first installation. */
+/** Introduction to the `make run` demo, printed while a new user waits for the first installation to finish. */
 const INTRODUCTION = `
   The demo starts ten nodes in a ring. Each node knows only its two neighbors.
 
@@ -44,7 +44,8 @@ function main(mode) {
   if (process.env.PROGRAM_ONLY) console.error(INTRODUCTION);
   const scope = withTools ? '--include=dev' : '--omit=dev';
   installInTempDirectory(scope);
-  // `npm ci` rejects a lock file that omits an optional package for another platform, but `npm install` accepts it.
+  // `npm ci` fails if the lock file omits an optional package for another platform. Fall back to `npm install`, which
+  // accepts such a lock file.
   if (findMissingPackages(withTools).length > 0) npm(directory, 'install', '--no-save', scope);
   const remaining = findMissingPackages(withTools);
   if (remaining.length === 0) return;
@@ -72,10 +73,12 @@ function packagesIn(file) {
 }
 
 /**
- * Runs `npm ci` in a temporary directory whose lock file includes tarball URLs, then moves node_modules into place.
+ * Runs `npm ci` in a temporary directory with a copy of the lock file that includes tarball URLs, then moves
+ * node_modules into place.
  *
- * package-lock.json omits the URLs so that it works with any registry. Without them, npm first downloads the metadata
- * of every published version of each package, which doubles the traffic and the time.
+ * The checked-in package-lock.json omits the URLs so that it works with any registry. Without the URLs, npm must first
+ * download the metadata of every published version of each package, which doubles the traffic and the installation
+ * time.
  */
 function installInTempDirectory(scope) {
   const tempDirectory = join(root, '.cache', `install-${process.pid}`);
@@ -103,7 +106,7 @@ function createLockWithUrls() {
   return lock;
 }
 
-/** Runs npm. Its errors and progress are shown, but its summary is discarded. */
+/** Runs npm, showing its errors and progress but hiding its final summary. */
 function npm(cwd, ...args) {
   return spawnSync('npm', [...args, ...QUIET_FLAGS], { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
 }

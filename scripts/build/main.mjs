@@ -47,8 +47,8 @@ async function main() {
 }
 
 /**
- * Returns the current Git commit, or undefined if the project root is not a repository. Parent directories do not
- * count, because a copy of the sources may be inside an unrelated repository.
+ * Returns the current Git commit, or undefined if the project root is not a Git repository. Repositories in parent
+ * directories are ignored, because the sources may have been copied into an unrelated repository.
  */
 function findCommit() {
   if (!existsSync(join(root, '.git'))) return undefined;

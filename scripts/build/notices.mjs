@@ -1,4 +1,4 @@
-// Generates the license notices of the third-party packages whose code is in the bundles.
+// Generates the license notices for the third-party packages that are included in the bundles.
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
@@ -23,7 +23,7 @@ export function generateNotices(root, metafiles) {
 }
 
 /**
- * Returns the files that contribute code to an output, by package directory.
+ * Returns a map from each package directory to the files of that package that are included in a bundle.
  *
  * @param {string} root
  * @param {import('esbuild').Metafile[]} metafiles
@@ -34,7 +34,7 @@ function findBundledFiles(root, metafiles) {
   for (const { inputs } of metafiles.flatMap(({ outputs }) => Object.values(outputs))) {
     for (const [path, { bytesInOutput }] of Object.entries(inputs)) {
       const match = /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path);
-      // esbuild replaces a file that a package's "browser" field disables with an empty module.
+      // Skip files that a package disables through its "browser" field. esbuild replaces them with empty modules.
       if (match === null || bytesInOutput === 0 || path.startsWith('(disabled):')) continue;
       const directory = resolve(root, match[0]);
       packages.set(directory, (packages.get(directory) ?? new Set()).add(resolve(root, path)));

@@ -20,7 +20,8 @@ export async function buildPage({ entry, out, stylesheet = 'style.css', define =
   const frame = await bundle('strategy-editor/frame.ts', metafiles);
   const constants = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };
   const script = (await bundle(entry, metafiles, constants)).replaceAll('</script', '<\\/script');
-  // The Content Security Policy allows only these scripts, so a message or a file name cannot inject code.
+  // The Content Security Policy allows only scripts with these hashes. This prevents script injection through a message
+  // or a file name.
   const hashes = [script, frame].map((text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);
   const policy = `default-src 'none'; script-src ${hashes.join(' ')}; style-src 'unsafe-inline'; connect-src 'self'; img-src data: blob:; worker-src blob:`;
   const head = `<meta http-equiv="Content-Security-Policy" content="${policy}"><style>${style}</style>`;
@@ -54,8 +55,8 @@ async function bundle(entry, metafiles, define = {}) {
 }
 
 /**
- * Replaces the protobuf JSON codec with stubs. The web UI uses only the binary encoding, and the JSON codec would be a
- * tenth of its size.
+ * An esbuild plugin that replaces the protobuf JSON codec with stubs. The web UI uses only the binary encoding, and the
+ * JSON codec would account for a tenth of the bundle.
  */
 const withoutJson = {
   name: 'without-json',

@@ -9,7 +9,9 @@ import { buildPage } from './page.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** Browser replacements for the Node.js modules that the emulated engine uses, in src/web/playground/worker/node. */
+/**
+ * Browser shims for the Node.js modules that the emulated engine uses. The shims are in src/web/playground/worker/node.
+ */
 const SHIMS = {
   events: 'events.ts',
   'node:events': 'events.ts',
@@ -18,7 +20,10 @@ const SHIMS = {
   'node:v8': 'v8.ts',
 };
 
-/** A statically imported module that only external node processes need. It is replaced with an empty module. */
+/**
+ * A module that is imported statically but needed only for external nodes. The playground build replaces it with an
+ * empty module.
+ */
 const EXTERNAL_NODE_MODULE = '/external-node-service.js';
 
 /** Writes the playground to `out` and resolves to the esbuild metafiles. */
@@ -57,7 +62,9 @@ function shimPath(file) {
   return join(root, 'src/web/playground/worker/node', file);
 }
 
-/** Excludes the code for sockets, processes and files, which the emulated engine never calls. */
+/**
+ * An esbuild plugin that leaves out the socket, process and file system code, which the emulated engine never calls.
+ */
 const withoutNode = {
   name: 'without-node',
   setup(bundler) {
@@ -73,7 +80,8 @@ const withoutNode = {
     }));
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {
       if (resolveDir.includes('node_modules')) return undefined;
-      // The other dynamic imports load real-time engines, their traffic checks or custom strategies.
+      // Leave out all dynamic imports except the emulated engine. They load features that the playground does not use:
+      // real-time engines, traffic checks for those engines, and custom strategies.
       if (kind === 'dynamic-import' && !path.endsWith('/emulated-engine.js')) return { path, external: true };
       if (path.endsWith(EXTERNAL_NODE_MODULE)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };

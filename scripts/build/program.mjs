@@ -26,8 +26,9 @@ export async function buildProgram(dist, options) {
     // A vm.Script cannot use import(), so external packages are loaded with require().
     supported: { 'dynamic-import': false },
   });
-  // The hash ties the code cache and the source map to this bundle. V8 itself compares only the length of the source.
-  // It also makes the launcher's content identify the whole program, which reports, sweeps and grades rely on.
+  // Put a content hash in the bundle's file name so that a stale code cache or source map is never used. V8 itself
+  // checks only the length of the source. The launcher contains this file name, so a hash of the launcher identifies
+  // the whole build. Reports, sweeps and grades rely on that.
   const bundleName = `peerster-${createHash('sha256').update(bundle.code).digest('hex').slice(0, 12)}.cjs`;
   const launcher = await compile('src/cli/launch/launcher.ts', dist, {
     ...options,
@@ -55,7 +56,7 @@ async function compile(entry, dist, options) {
     entryPoints: [entry],
     outdir: dist,
     format: 'cjs',
-    // Identifiers are kept because stack traces show them.
+    // Do not minify identifiers, because they appear in stack traces.
     minifyWhitespace: true,
     lineLimit: 500,
     legalComments: 'none',
@@ -69,9 +70,9 @@ async function compile(entry, dist, options) {
 }
 
 /**
- * Escapes the non-ASCII characters that esbuild leaves in regular expressions, such as the arrows in Observable Plot. A
- * single such character makes V8 store the whole bundle with two bytes per character, in every process. Escaping shifts
- * the source map columns of the affected lines only.
+ * Escapes the non-ASCII characters that esbuild leaves in regular expressions, such as the arrows in Observable Plot.
+ * Even one such character makes V8 store the whole bundle with two bytes per character, in every process. Escaping
+ * shifts source map columns, but only on the affected lines.
  *
  * @param {string} code
  */

@@ -1,6 +1,6 @@
 import { decode, encode } from '@jridgewell/sourcemap-codec';
 
-/** Generated lines per section. */
+/** Number of lines of generated code that each section of the index map covers. */
 const SECTION_LINES = 50;
 
 /**
@@ -28,7 +28,11 @@ export function toIndexMap(json) {
  * @param {string[]} sources
  */
 function createSectionMap(lines, sources) {
-  /** Index in the section's sources, by index in the sources of the whole map. @type {Map<number, number>} */
+  /**
+   * Maps an index into the full map's `sources` to the corresponding index in this section.
+   *
+   * @type {Map<number, number>}
+   */
   const indexes = new Map();
   for (const segments of lines) {
     for (const segment of segments) {

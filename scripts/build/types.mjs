@@ -4,10 +4,10 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Generates the declarations for the repository at `root`, after removing any old declarations.
+ * Removes any old type declarations and generates new ones for the repository at `root`.
  *
- * If TypeScript is not installed and `isRequired` is set, npm fetches the compiler for this run. If it is not set, the
- * function prints a warning and generates nothing.
+ * If TypeScript is not installed, the behavior depends on `isRequired`. If true, npm fetches the compiler for this run.
+ * If false, the function prints a warning and generates nothing.
  */
 export function buildTypes(root, { isRequired = false } = {}) {
   const tsc = join(root, 'node_modules/.bin/tsc');

@@ -1,4 +1,5 @@
-// Fails if proto/ in the current directory is incompatible with the latest release. proto/buf.yaml has the rules.
+// Fails if the .proto files in ./proto have breaking changes since the latest release. The compatibility rules are
+// configured in proto/buf.yaml.
 //
 //   node scripts/check/breaking-changes.mjs
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -17,9 +18,9 @@ if (releaseTag === undefined) {
   process.exitCode = 1;
 }
 
-/** Returns the highest release tag that is an ancestor of HEAD. Prereleases do not count. */
+/** Returns the highest release tag that is an ancestor of HEAD, ignoring prereleases. */
 function findLatestReleaseTag() {
-  // A source archive has no history, and it may be unpacked inside another repository.
+  // An unpacked source archive has no Git history. Return early, or Git could find the tags of an enclosing repository.
   if (!existsSync('.git')) return undefined;
   const tags = execFileSync('git', ['tag', '--merged', 'HEAD', '--sort=-version:refname'], { encoding: 'utf8' });
   return /^v\d+\.\d+\.\d+$/m.exec(tags)?.[0];
@@ -29,7 +30,7 @@ function findLatestReleaseTag() {
 function isCompatibleWith(tag) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-release-api-'));
   try {
-    // An archive avoids the clone of the repository that buf makes for a Git input.
+    // Pass buf a tar archive. Given a Git reference, buf would clone the whole repository.
     const archive = join(directory, 'proto.tar');
     execFileSync('git', ['archive', '--output', archive, `refs/tags/${tag}:proto`]);
     return spawnSync(BUF, ['breaking', 'proto', '--against', archive], { stdio: 'inherit' }).status === 0;

@@ -1,4 +1,4 @@
-// Runs a check that is written as a function, as the container and cluster checks are.
+// Runs a check that is implemented as a JavaScript function. The container and cluster checks use this helper.
 import { firstLine } from './outcomes.mjs';
 
 /**

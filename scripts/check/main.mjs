@@ -19,16 +19,22 @@ async function runCpuBoundChecks() {
   return [...checks, ...(await runTests(['in-process'], { isLowPriority: true }))];
 }
 
-/** Runs the tests that start processes. The groups run in sequence because starting a process is CPU-intensive. */
+/**
+ * Runs the test suites that start processes. Starting a process is CPU-intensive, so the suites run in stages rather
+ * than all at once.
+ */
 async function runPrograms() {
   const built = await runCheck('build', 'node', ['scripts/build/main.mjs']);
   process.env.PEERSTER_BUILT = '1'; // Prevents test/support/build.ts from building again.
   const first = await runTests(['e2e']);
-  // The web tests use only one worker, which leaves enough CPU time for the client tests.
+  // The web tests use only one worker, so the client tests can run at the same time.
   return [...built, ...first, ...(await Promise.all([runTests(['web']), testClients()])).flat()];
 }
 
-/** Builds the documentation site. Only .ci/run asks for this, so that `make test` does not install the site's tools. */
+/**
+ * Builds the documentation site. Only .ci/run enables this check, so that `make test` does not have to install the site
+ * generator.
+ */
 function checkSite() {
   return check('documentation site', 'node', ['scripts/docs/site.mjs', '--check']);
 }
@@ -48,9 +54,12 @@ if (plan === undefined) {
   process.exit(2);
 }
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
-// Loading extra certificates more than doubles Node's startup time, and the tests connect to no other machine.
+// Unset NODE_EXTRA_CA_CERTS, which more than doubles Node's startup time. The tests do not need the certificates
+// because they never connect to another machine.
 delete process.env.NODE_EXTRA_CA_CERTS;
-process.env.GOGC ??= '400'; // The linter and the Go compiler are short-lived and faster with less garbage collection.
+// Reduce garbage collection in the linter and the Go compiler. Both are short-lived Go programs and run faster this
+// way.
+process.env.GOGC ??= '400';
 drawRunSeed();
 mkdirSync('.cache', { recursive: true });
 const { counts, status } = printSummary(await plan());

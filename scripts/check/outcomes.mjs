@@ -1,4 +1,4 @@
-// The results of checks and tests, and the summary at the end of a run.
+// Defines the outcome of a check or test, and prints the summary at the end of a test run.
 
 /**
  * @typedef {object} Outcome
@@ -13,13 +13,13 @@
 const MAX_NOTE_LENGTH = 300;
 const MAX_SLOW_TESTS = 10;
 
-/** Returns the first nonblank line of a text. */
+/** Returns the first nonblank line of a string. */
 export function firstLine(text) {
   const line = (text ?? '').split('\n').find((one) => one.trim() !== '') ?? '';
   return line.trim().slice(0, MAX_NOTE_LENGTH);
 }
 
-/** Adds a failure for a test runner that exited with an error but reported no failed test. */
+/** Appends a failed outcome if the test runner exited with an error without reporting any failed test. */
 export function addRunnerFailure(outcomes, { name, status, output = '' }) {
   const isExplained = status === 0 || outcomes.some((one) => one.status === 'failed');
   return isExplained
@@ -69,7 +69,10 @@ function printTests(label, outcomes) {
   for (const { name, note } of outcomes) console.log(`${label} ${name}${note ? `: ${note}` : ''}`);
 }
 
-/** A test that needs two missing tools is counted on both lines. A test without a reason is listed by name. */
+/**
+ * Prints the number of skipped tests for each reason. A test with several reasons is counted under each of them, and a
+ * test without a reason is listed by name.
+ */
 function printSkipReasons(skipped) {
   const counts = new Map();
   for (const { name, skipReasons = [] } of skipped)

@@ -9,7 +9,7 @@ export default class OutcomeReporter {
   #finishedTests = 0;
   #lastProgressAt = performance.now();
 
-  /** Vitest does not print the error of a test that passes on its retry. */
+  /** Prints the original error of a test that passed on retry, which Vitest itself does not show. */
   onTestCaseResult(test) {
     if (!isFlaky(test)) return;
     const errors = (test.result().errors ?? []).map(({ stack, message, diff }) => `${stack ?? message}\n${diff ?? ''}`);
@@ -31,7 +31,7 @@ export default class OutcomeReporter {
   }
 }
 
-/** Returns the outcomes of a file's tests, plus a failure for each error outside a test, for example in a hook. */
+/** Returns the outcomes of the tests in a file. Errors outside a test, for example in a hook, are added as failures. */
 function moduleOutcomes(module) {
   const failedSuites = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
   const failures = failedSuites.map((suite) => failure(nameOf(suite), suite.errors()[0]));
@@ -39,7 +39,7 @@ function moduleOutcomes(module) {
 }
 
 /**
- * Returns no outcome for a test that did not run because its suite failed.
+ * Returns an array with the test's outcome. The array is empty if the test did not run because its suite failed.
  *
  * @returns {import('./outcomes.mjs').Outcome[]}
  */
@@ -55,7 +55,10 @@ function testOutcomes(test) {
   return [{ name, status: 'skipped', skipReasons: note ? [note] : test.meta().skipReasons }];
 }
 
-/** Vitest also retries a `test.fails` test after its expected failure. */
+/**
+ * Returns whether a test passed only on retry. `test.fails` tests are excluded because Vitest retries them even though
+ * their failure is expected.
+ */
 function isFlaky(test) {
   return test.diagnostic()?.flaky === true && !test.options.fails;
 }
@@ -64,7 +67,7 @@ function isInFailedSuite({ parent }) {
   return parent !== undefined && (parent.errors().length > 0 || isInFailedSuite(parent));
 }
 
-/** Attributes an unhandled error to the file that was running. */
+/** Converts an unhandled error to a failure of the test file that was running when the error occurred. */
 function unhandledErrorOutcome(error) {
   const path = error.VITEST_TEST_PATH;
   return failure(path === undefined ? 'unhandled error' : relative(process.cwd(), path), error);

@@ -1,12 +1,13 @@
-// Retries for real-time tests that Vitest does not run: the Go and Python client suites and the cluster checks.
+// Retry logic for the real-time tests that run outside Vitest: the Go and Python client suites and the cluster checks.
 // Vitest retries its own tests (see vitest.config.ts).
 import { randomInt } from 'node:crypto';
 
 /** @import { Outcome } from './outcomes.mjs' */
 
 /**
- * Draws and prints the seed of all networks that this run creates without their own seed, unless it is already set.
- * Each run therefore explores a new seed, but a retry repeats the seed of the first attempt.
+ * Sets PEERSTER_DEFAULT_SEED to a random value unless it is already set, and prints it. Networks that are created
+ * without an explicit seed use this value. Each test run therefore tries a new seed, while a retry uses the same seed
+ * as the first attempt.
  */
 export function drawRunSeed() {
   process.env.PEERSTER_DEFAULT_SEED ||= String(randomInt(1, 2 ** 32));
@@ -14,8 +15,9 @@ export function drawRunSeed() {
 }
 
 /**
- * Runs tests, and runs the failed tests once more. A test that passes on the retry is marked as flaky and keeps the
- * error of its first attempt. A failure that only the retry reports, for example a crash of the runner, is added.
+ * Runs all tests, then retries the failed tests once. A test that passes on retry is marked as flaky and keeps the
+ * error from its first attempt. New failures during the retry, such as a crash of the test runner, are appended to the
+ * outcomes.
  *
  * @param {() => Promise<Outcome[]>} runAll
  * @param {(failed: Outcome[]) => Promise<Outcome[]>} runFailed Must use the same seeds as `runAll`.

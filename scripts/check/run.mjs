@@ -38,7 +38,7 @@ export async function runOrThrow(program, argv, options) {
 }
 
 /**
- * Runs a program that counts as one test, and prints its output if it fails.
+ * Runs a program as a single check, and prints the program's output if it fails.
  *
  * @returns {Promise<import('./outcomes.mjs').Outcome[]>}
  */

@@ -1,4 +1,5 @@
-// Formatting, lint, type and freshness checks. Each check counts as one test.
+// Static checks for formatting, lint errors, type errors and stale generated files. Each check counts as one test in
+// the summary.
 import { runCheck } from './run.mjs';
 
 const npmScript = (name, ...args) => ['npm', 'run', '--silent', name, '--', ...args];
@@ -8,8 +9,8 @@ const ENV = { GOGC: '400' };
 
 const CHECKS = {
   formatting: npmScript('lint:format'),
-  // With --type-check, the lint pass also does the work of `npm run typecheck`. Each file is checked with the nearest
-  // tsconfig.json.
+  // With --type-check, the linter also reports type errors, so there is no need to run `npm run typecheck`. Each file
+  // is checked against the nearest tsconfig.json.
   'lint and type check': npmScript('lint:code', '--type-check'),
   spelling: npmScript('lint:spelling'),
   'protobuf lint': npmScript('lint:proto'),

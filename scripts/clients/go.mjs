@@ -39,7 +39,7 @@ export async function testGo({ isThorough }) {
   ).flat();
 }
 
-/** Runs the tests of a module and retries each failed test function with the seed that it logged. */
+/** Runs the tests of a Go module. Each failed test is retried with the seed that its first attempt logged. */
 export function testGoModule(cwd, flags) {
   const retry = async (failed) => {
     const outcomes = [];
@@ -67,8 +67,9 @@ async function runGoTest(cwd, args) {
 }
 
 /**
- * Returns a failure for each package that did not run all of its tests, or that failed outside a test. These failures
- * are not retried, because a retry of the failed tests would not cover the rest of the package.
+ * Returns a failure for each package that did not run all of its tests or that failed outside a test. These failures
+ * are never retried. A retry runs only the failed tests, so it could pass even though other tests in the package never
+ * ran.
  *
  * @returns {import('../check/outcomes.mjs').Outcome[]}
  */

@@ -16,13 +16,15 @@ import { testTypescript } from './typescript.mjs';
 const CLIENTS = {
   python: { checkPrerequisites: () => checkTool('python'), generate: generatePython, test: testPython },
   go: { checkPrerequisites: () => checkTool('go'), generate: generateGo, test: testGo },
-  // The TypeScript client uses src/gen, which scripts/generate/generate.sh generates.
+  // There is nothing to generate here. The TypeScript client uses src/gen, which comes from
+  // scripts/generate/generate.sh.
   typescript: { checkPrerequisites: () => undefined, generate: () => {}, test: testTypescript },
 };
 
 /**
- * Runs the clients' test suites concurrently, because they are mostly idle, and resolves to the outcomes. A client
- * whose language is missing counts as one skipped test. `isThorough` adds the checks that take minutes.
+ * Runs the clients' test suites and resolves to the outcomes. The suites run concurrently because they spend most of
+ * their time waiting. A client whose language is not installed is reported as one skipped test. `isThorough` enables
+ * additional checks that take several minutes.
  */
 export async function testClients(names = Object.keys(CLIENTS), options = { isThorough: false }) {
   return (await Promise.all(names.map((name) => testClient(name, CLIENTS[name], options)))).flat();

@@ -1,5 +1,5 @@
-// Generates the code of the Python client and runs its tests. Both use a virtual environment in .cache/python, which is
-// recreated when the requirements change.
+// Generates code for the Python client and runs its tests. Both tasks use a virtual environment in .cache/python, which
+// is recreated when the requirements change.
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,8 +15,8 @@ import { readJunit } from './junit.mjs';
 const ROOT = process.cwd();
 const PACKAGE = 'clients/python';
 /**
- * Pinned to the oldest versions that the package supports, because generated code rejects a runtime that is older than
- * its generator. The tests use the same versions.
+ * The code generators, pinned to the oldest versions that the package supports. Code from a newer generator would
+ * refuse to run on those versions. The tests use the same versions.
  */
 const GENERATOR = ['grpcio==1.74.0', 'grpcio-tools==1.74.0', 'mypy-protobuf==3.6.0', 'setuptools<81'];
 const PROTOS = ['peerster/v1/node.proto', 'peerster/v1alpha/network.proto'];
@@ -24,8 +24,8 @@ const PROTOS = ['peerster/v1/node.proto', 'peerster/v1alpha/network.proto'];
 export const PYTEST_OPTIONS = ['-q', '-p', 'no:cacheprovider', '-o', 'junit_family=xunit1'];
 const PROGRAM = { PEERSTER_PROGRAM: join(ROOT, 'dist/peerster.cjs') };
 
-// Let child processes cache bytecode. Otherwise Python compiles every import on each start, which takes three seconds
-// for pandas.
+// Allow child processes to cache bytecode. Otherwise, Python recompiles every imported module at each startup, which
+// takes three seconds for pandas alone.
 delete process.env.PYTHONDONTWRITEBYTECODE;
 process.env.PYTHONPYCACHEPREFIX = join(ROOT, '.cache/python-bytecode');
 
@@ -67,7 +67,9 @@ async function testNewUser(bin) {
   }
 }
 
-/** Runs the tests in two workers, each with its own node and server. Failed tests are retried in sequence. */
+/**
+ * Runs pytest with two workers, each of which starts its own node and server. Failed tests are retried sequentially.
+ */
 function runSuite(bin) {
   const retry = (failed) =>
     runPytest(
@@ -88,21 +90,23 @@ async function runPytest(bin, options) {
   ];
   const { status, output } = await run(join(bin, 'pytest'), argv, { cwd: PACKAGE, env: PROGRAM });
   console.log(status === 0 ? `python: ${output.trim().split('\n').at(-1)}` : output);
-  // Use the same message as the other suites, so that the summary has a single line for Go.
+  // Report a missing Go installation with the same message as the other suites, so that the summary groups these
+  // skipped tests together.
   const explainSkip = (note) => (note === 'requires go' && checkTool('go')) || note;
   const outcomes = readJunit(report).map((one) =>
     one.status === 'skipped' ? { ...one, skipReasons: [explainSkip(one.note)] } : one,
   );
   const program = { name: 'pytest', status, output };
-  // Status 1 means that all tests ran and some failed. No failed test explains another status, such as an interruption.
+  // pytest exits with status 1 if all tests ran and some failed. Any other nonzero status, for example after an
+  // interruption, is reported as a separate failure.
   return status === 1 ? addRunnerFailure(outcomes, program) : [...outcomes, ...addRunnerFailure([], program)];
 }
 
 /** Creates or updates the virtual environment for testing and code generation. Returns its bin directory. */
 export async function ensureVirtualEnv() {
   mkdirSync('.cache', { recursive: true });
-  // The sources may be a temporary copy whose .cache is a symbolic link. The environment outlives that copy, so it must
-  // contain only resolved paths.
+  // Resolve symbolic links first. In a temporary copy of the sources, .cache may be a link to a shared directory, and
+  // the virtual environment must keep working after that copy is deleted.
   const cache = realpathSync('.cache');
   const directory = join(cache, 'python');
   const stamp = join(directory, 'requirements-hash');

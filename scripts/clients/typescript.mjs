@@ -1,5 +1,5 @@
-// Runs the tests that call a running program with the TypeScript client and with grpcurl. The client's other tests are
-// part of the unit tests.
+// Runs the tests that use the TypeScript client and grpcurl against a running `peerster` process. The client's other
+// tests run with the unit tests.
 import { runTests } from '../check/vitest.mjs';
 
 /** Runs the Vitest project `clients` and resolves to the outcomes. */

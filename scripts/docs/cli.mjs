@@ -5,7 +5,10 @@ import { buildSync } from 'esbuild';
 
 /** @typedef {import('../../src/cli/io.js').Io} Io */
 
-/** Returns a function that returns a command's help text. It runs the CLI in this process to avoid forty startups. */
+/**
+ * Creates a function that returns the help text for a command. The CLI runs in this process, which avoids starting
+ * about forty child processes.
+ */
 function helpReader() {
   const outfile = resolve('.cache/cli.cjs');
   /** @type {import('esbuild').BuildOptions} */

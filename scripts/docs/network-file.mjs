@@ -32,7 +32,7 @@ export function formatSchema(schema, title, description) {
   return `${JSON.stringify({ ...head, ...extractDefinitions(schema) }, undefined, 2)}\n`;
 }
 
-/** Repeated subschemas stay inline unless their JSON is longer than this number of characters. */
+/** Maximum length of a repeated subschema that stays inline, in characters of JSON. Longer ones move to `$defs`. */
 const MAX_INLINE_SCHEMA_LENGTH = 200;
 
 /** Returns an equivalent schema in which long, repeated subschemas are moved to `$defs`. */
@@ -83,7 +83,8 @@ function typeOf(schema) {
 
 function describeType({ type, pattern = '', enum: values, const: only, ...rest }) {
   if (values !== undefined) return values.map((value) => `\`${value}\``).join(', ');
-  if (only === 0) return ''; // A duration may be a plain 0, which is not worth listing as a type.
+  // The schema for a duration also accepts the literal 0. Omit that special case from the list of types.
+  if (only === 0) return '';
   if (only !== undefined) return `\`${only}\``;
   if (pattern.includes('KiB')) return /-/.test(pattern) ? 'range' : 'size';
   if (pattern.includes('|ms|')) return /-/.test(pattern) ? 'range' : 'duration';
@@ -119,7 +120,10 @@ function mapsOf(schema) {
   );
 }
 
-/** Returns the schema of every key that a value may have. If alternatives share a key, the first one is used. */
+/**
+ * Returns the schema for each key that an object may contain. If several `anyOf` alternatives define the same key, the
+ * first definition wins.
+ */
 function keysOf(schema) {
   const keys = new Map();
   for (const map of mapsOf(schema))

@@ -12,7 +12,7 @@ function settingRow([name, { unit, description, default: value, min, max, strate
   return `| \`${name}\` | ${formatNumber(value)} | ${unit} | ${formatNumber(min)} to ${formatNumber(max)} | ${description}${note} |`;
 }
 
-/** Returns the doc comment of each limit in `source`, by name. */
+/** Extracts the doc comment of each limit from `source`, keyed by the limit's name. */
 function readLimitComments(source) {
   const comments = new Map();
   let comment = '';
@@ -34,8 +34,9 @@ function readConstant(file, name) {
 }
 
 /**
- * Returns a row for each data structure whose size other nodes can influence: description, source file, maximum count
- * and approximate bytes per item. The sizes of messages and origins are measured. The other sizes are estimates.
+ * Returns the rows of the memory table, one for each data structure that can grow with incoming traffic. A row contains
+ * a description, the source file, the maximum number of items and the approximate size of an item in bytes. The sizes
+ * of messages and origins were measured, and the other sizes are estimates.
  */
 function memoryRows(limits) {
   const behindRecords =
@@ -85,7 +86,10 @@ function memoryRows(limits) {
   ];
 }
 
-/** Formats the rows of the memory table for the default limits and for the reduced limits of a small process. */
+/**
+ * Formats the memory table, which compares the default limits with the reduced limits that apply when little memory is
+ * available.
+ */
 function memoryTable(defaultLimits, reducedLimits) {
   const reducedRows = memoryRows(reducedLimits);
   const rows = memoryRows(defaultLimits).map(([description, file, count, itemBytes], index) => ({
@@ -100,7 +104,7 @@ function memoryTable(defaultLimits, reducedLimits) {
   const total = (column) => megabytes(rows.reduce((sum, row) => sum + row[column], 0));
   const formatRow = ({ description, file, count, itemBytes, maxBytes, reducedBytes }) =>
     `| ${description} | ${file && `\`${file}\``} | ${formatNumber(count)} | ${formatNumber(itemBytes)} | ${megabytes(maxBytes)} | ${megabytes(reducedBytes)} |`;
-  // bench/fuzz.ts parses the last row.
+  // bench/fuzz.ts parses the "Total" row, so keep its format stable.
   return `${rows.map(formatRow).join('\n')}\n| Total | | | | ${total('maxBytes')} | ${total('reducedBytes')} |`;
 }
 

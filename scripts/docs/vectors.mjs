@@ -1,5 +1,5 @@
-// Generates docs/reference/vectors.md from docs/wire-vectors.json and docs/extension-vectors.json. Each vector is
-// annotated with the decoder that `peerster decode` uses.
+// Generates docs/reference/vectors.md from docs/wire-vectors.json and docs/extension-vectors.json. The bytes of each
+// test vector are annotated by the same decoder that `peerster decode` uses.
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 
@@ -19,7 +19,10 @@ function valueOf(value) {
   return 'hex' in value ? `${value.hex.length / 2} bytes` : `(${value.message})`;
 }
 
-/** Returns a line for a field's own bytes, followed by the lines of its nested fields. */
+/**
+ * Returns the annotated lines for a protobuf field: one line for the field itself, followed by the lines for its nested
+ * fields.
+ */
 function rows(field, bytes, depth) {
   const inside = 'message' in field.value ? field.value.fields : [];
   const own = field.bytes - inside.reduce((sum, one) => sum + one.bytes, 0);

@@ -1,9 +1,9 @@
-// Checks that the generated code is up to date without running the generators, which need three languages and a minute
-// of CPU time.
+// Checks that the generated code is up to date without running the generators, which require three language toolchains
+// and a minute of CPU time.
 //
-// For each language, `make generate` records one hash of the inputs and the outputs. The hash no longer matches if an
-// input changes without regeneration or if generated code is edited by hand. `make verify CHECK=extended` does
-// regenerate everything.
+// For each language, `make generate` records a single hash of the generator's inputs and outputs. The check fails if an
+// input has changed since then or if generated code was edited by hand. For a full regeneration, run
+// `make verify CHECK=extended`.
 //
 //   node scripts/generate/checksums.mjs    fails if any generated code is out of date
 import { createHash } from 'node:crypto';

@@ -11,13 +11,13 @@ export function requirePositiveInteger(flag, value) {
 }
 
 /**
- * Prints a usage error and exits with status 2 unless every value selects one of `names`. Without this check, a
- * misspelled value would select nothing, and the task would succeed.
+ * Prints a usage error and exits with status 2 unless every value matches one of `names`. Without this check, a task
+ * with a misspelled argument would run nothing and report success.
  *
  * @param {string} label The flag or placeholder that the values belong to, such as `--only`.
  * @param {readonly string[]} values
  * @param {readonly string[]} names
- * @param {{ matchSubstring?: boolean }} [options] If `matchSubstring` is set, a value may be a part of a name.
+ * @param {{ matchSubstring?: boolean }} [options] If `matchSubstring` is set, a value may match part of a name.
  */
 export function requireKnownNames(label, values, names, { matchSubstring = false } = {}) {
   const unknown = values.find(

@@ -3,13 +3,19 @@ import { spawnSync } from 'node:child_process';
 import { chromium } from 'playwright-core';
 import { describeMissingTool } from './tools.mjs';
 
-/** Commands to try, in order. The headless shell comes first because it needs a third of the CPU time. */
+/**
+ * Browser executables to try, in order. The headless shell comes first because it uses a third as much CPU time as the
+ * full browser.
+ */
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
-/** The message for a machine without a browser. */
+/** Message that explains how to install a browser if none is found. */
 export const MISSING_BROWSER = `${describeMissingTool('Chromium', 'chromium-headless-shell')} (or set PEERSTER_BROWSER)`;
 
-/** Returns the command in PEERSTER_BROWSER or the first known browser on the PATH, or undefined if none runs. */
+/**
+ * Returns the browser executable from PEERSTER_BROWSER, or else the first known browser on the PATH. Returns undefined
+ * if no working browser is found.
+ */
 export function findBrowser() {
   const named = process.env.PEERSTER_BROWSER;
   return (named ? [named] : NAMES).find((name) => spawnSync(name, ['--version']).status === 0);

@@ -4,7 +4,8 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-// The range is below the ephemeral ports, so the kernel does not assign a chosen port to a socket that binds port 0.
+// Start of the port range. The range lies below the ephemeral ports, so the kernel cannot give a chosen port to another
+// socket before the caller binds it.
 const MIN_PORT = 11_000;
 const MAX_PORT = 31_000;
 

@@ -22,7 +22,7 @@ export function runStep([program = '', ...args], env = {}) {
 }
 
 /**
- * Runs Vitest once as a step.
+ * Runs Vitest once with `runStep`, so this process exits if a test fails.
  *
  * @param {readonly string[]} args
  * @param {Record<string, string>} env

@@ -3,7 +3,10 @@ import { spawnSync } from 'node:child_process';
 
 const UNSHARE = ['unshare', '--map-root-user', '--net', '--pid', '--fork', '--mount-proc', 'true'];
 
-/** `probe` is a command that succeeds if the tool works. `packages` are the names on Debian and Ubuntu. */
+/**
+ * The external tools that tests may need. `probe` is a command that succeeds if the tool is installed, and `packages`
+ * lists the Debian or Ubuntu packages that provide it.
+ */
 const TOOLS = {
   cargo: { name: 'Cargo', probe: ['cargo', '--version'], packages: 'cargo' },
   curl: { name: 'curl', probe: ['curl', '--version'], packages: 'curl' },

@@ -34,7 +34,10 @@ const PANELS = [
   'Memory',
   'CPU',
 ];
-/** Duration of each phase, in seconds. The `start` phase is not plotted, because rates need some data first. */
+/**
+ * Duration of each phase, in seconds. The `start` phase is not plotted, because Prometheus needs several samples before
+ * it can compute a rate.
+ */
 const PHASES = { start: 15, before: 40, cut: 40, after: 60 };
 const MESSAGES_PER_SECOND = 50;
 
@@ -72,7 +75,9 @@ try {
   process.exit();
 }
 
-/** Opens a UDP relay that connects the last node to the others. Setting `isCut` drops all of its traffic. */
+/**
+ * Opens a UDP relay that connects the last node to the other nodes. While `isCut` is true, the relay drops all packets.
+ */
 async function openRelay() {
   /** @type {{ isCut: boolean, sides: { address: string, port: number | undefined }[] }} */
   const relay = { isCut: false, sides: [] };
@@ -150,7 +155,10 @@ function publish(nodes) {
   return () => clearInterval(timer);
 }
 
-/** Runs a dashboard panel's queries against Prometheus, as Grafana would, and returns the nonzero series. */
+/**
+ * Runs a dashboard panel's queries against Prometheus, as Grafana would, and returns the time series that are not all
+ * zero.
+ */
 async function queryPanel(url, title, { start, end }) {
   const dashboard = JSON.parse(readFileSync('examples/monitoring/dashboard.json', 'utf8'));
   const { targets, fieldConfig } = dashboard.panels.find((panel) => panel.title === title);

@@ -1,4 +1,4 @@
-// Makes the TypeScript chart functions of the HTML reports available to the scripts that draw docs/media.
+// Lets the scripts that draw the figures in docs/media use the same TypeScript chart functions as the HTML reports.
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
@@ -17,7 +17,9 @@ export async function loadCharts() {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    packages: 'external', // The caller's marks and these charts must share one instance of Observable Plot.
+    // Do not bundle dependencies, because the calling script and the chart functions must use the same instance of
+    // Observable Plot.
+    packages: 'external',
     logLevel: 'warning',
   });
   return import(outfile);

@@ -36,7 +36,10 @@ async function release() {
   process.exitCode = printSummary(await testPackages(npm.path, wheel)).status;
 }
 
-/** Installs the tarball's `peerster` command in a temporary prefix, and tests each client with it on the PATH. */
+/**
+ * Installs the `peerster` command from the tarball into a temporary directory, adds it to the PATH, and tests each
+ * client package.
+ */
 async function testPackages(tarball, wheel) {
   const prefix = mkdtempSync(join(tmpdir(), 'peerster-command-'));
   const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };

@@ -1,4 +1,5 @@
-// Implements the `version` and `postversion` hooks of `npm version`, which by itself updates only the npm package.
+// Implements the `version` and `postversion` hooks for `npm version`. npm updates only its own package, so these hooks
+// handle the Python and Go packages.
 //
 //   node scripts/release/new-version.mjs files   sets the Python package's version and dates the changelog entry
 //   node scripts/release/new-version.mjs tags    tags the Go modules at the commit that npm tagged
@@ -7,7 +8,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { GO_MODULES } from './packages/go.mjs';
 
 const UNRELEASED = '## [Unreleased]\n';
-/** This file repeats the version because the Python package must build without package.json. */
+/**
+ * pyproject.toml has its own copy of the version number, because the Python package must build without package.json.
+ */
 const PYTHON_PROJECT = 'clients/python/pyproject.toml';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });

@@ -1,10 +1,10 @@
-// Removes the dependencies that are used only inside the bundles from the package.json of a packed tarball.
+// Edits the package.json inside a packed tarball to remove dependencies that are already bundled.
 //
-// The repository lists them under "dependencies" so that `make run` can build without the test tools. The tarball is
-// rewritten after packing, rather than package.json before packing, so that a failed or interrupted `npm pack` cannot
-// leave the working tree modified.
+// The repository lists these packages under "dependencies" so that `make run` can build without the development
+// dependencies. The script rewrites the tarball after packing instead of editing package.json beforehand, so a failed
+// or interrupted `npm pack` cannot leave the working tree modified.
 //
-//   node scripts/release/prune-dependencies.mjs   the postpack script
+//   node scripts/release/prune-dependencies.mjs   runs as the postpack script
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { create, extract } from 'tar';
 
-/** Packages that the project's requirements name. They stay listed even if only the bundles use them. */
+/** Libraries that the project is required to use. They remain in "dependencies" even if they are bundled. */
 const REQUIRED_PACKAGES = ['nice-grpc', '@grpc/grpc-js', '@grpc/proto-loader', 'ts-proto', 'winston'];
 
 /**
@@ -38,7 +38,7 @@ export async function pruneDependencies(tarball) {
       Object.entries(manifest.dependencies).filter(([name]) => needed.has(name)),
     );
     writeFileSync(manifestPath, `${JSON.stringify(manifest, undefined, 2)}\n`);
-    // npm uses this fixed time too, which makes the tarball reproducible.
+    // Use the same fixed timestamp as npm, so that the tarball is reproducible.
     const mtime = new Date('1985-10-26T08:15:00Z');
     await create({ file: tarball, cwd, gzip: { level: 9 }, portable: true, mtime }, paths);
   } finally {
@@ -67,8 +67,8 @@ async function findCodeImports(files) {
 }
 
 /**
- * Returns the package import specifiers in the type declarations that are reachable from `entries`. The compiler also
- * emits declarations for internal modules. No user loads those, so the packages that they import are not needed.
+ * Returns the packages imported by the type declarations that are reachable from `entries`. The compiler also emits
+ * declarations for internal modules, but users never load those, so their imports are ignored.
  *
  * @param {string[]} entries
  */
@@ -76,8 +76,9 @@ function findTypeImports(entries) {
   const files = new Set(entries);
   const specifiers = [];
   for (const file of files) {
-    if (!existsSync(file)) continue; // The package was packed without types, or the match was in a comment.
-    // esbuild discards type imports, so the declarations are searched as text.
+    // The file can be missing if the package was packed without types, or if the import was matched inside a comment.
+    if (!existsSync(file)) continue;
+    // Find imports with a regular expression, because esbuild discards type-only imports.
     for (const specifier of readFileSync(file, 'utf8').match(/(?<=\b(?:from |import[ (])['"])[^'"]+/g) ?? []) {
       if (specifier.startsWith('.')) files.add(join(dirname(file), specifier.replace(/\.js$/, '.d.ts')));
       else specifiers.push(specifier);

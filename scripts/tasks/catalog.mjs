@@ -166,7 +166,7 @@ const FIGURES = {
   },
 };
 
-/** The tasks of each Make target. `variable` is the Make variable that selects a task. */
+/** The available tasks, grouped by Make target. `variable` is the Make variable that selects a task. */
 export const CATALOG = {
   verify: { title: 'Long-running checks', variable: 'CHECK', tasks: CHECKS },
   figures: { title: 'Generated figures and studies', variable: 'FIGURE', tasks: FIGURES },

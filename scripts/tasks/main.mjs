@@ -27,8 +27,8 @@ function runTask() {
   if (task === undefined)
     exitWithUsageError(`invalid ${variable} value "${name}": must be one of ${Object.keys(tasks).join(', ')}`);
   if (task.usage === undefined && args.length > 0) exitWithUsageError(`${variable}=${name} does not accept ARGS`);
-  // These are not prerequisites in the Makefile, so that the list and usage errors appear without an install or a
-  // build.
+  // Install and build here rather than through Makefile prerequisites, so that the task list and usage errors appear
+  // immediately.
   runStep(['make', '--no-print-directory', '--silent', 'dev-packages', 'build']);
   // PEERSTER_BUILT prevents test/support/build.ts from building the program again.
   runStep([process.execPath, ...task.script.split(' '), ...args], { PEERSTER_BUILT: '1' });

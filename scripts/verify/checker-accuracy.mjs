@@ -1,10 +1,10 @@
-// Measures the accuracy of the conformance checker with the Go node in test/fixtures. No correct variant of the node
-// may ever fail. Each mutant must fail its expected requirement in at least 90% of the runs. Half of the runs take
-// place under CPU load.
+// Measures the accuracy of the conformance checker, using the Go node in test/fixtures. The correct variants of the
+// node must always pass. For each mutant, the checker must report the expected violation in at least 90% of the runs.
+// Half of the runs take place under CPU load.
 //
 //   node scripts/verify/checker-accuracy.mjs [--runs=50] [--mutant-runs=10] [--concurrency=4] [NAME …]
 //
-// Each run of a correct variant consists of `peerster conform` and a network with packet loss and a partition.
+// A correct variant is tested both with `peerster conform` and in a network with packet loss and a partition.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -45,7 +45,7 @@ function build() {
   process.exit(1);
 }
 
-/** Loads every CPU to 50%. Returns a function that stops the load. */
+/** Generates 50% load on every CPU. Returns a function that stops the load. */
 function startCpuLoad() {
   const script = `for (;;) { const end = performance.now() + 50; while (performance.now() < end);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }`;
@@ -57,7 +57,7 @@ function startCpuLoad() {
   return stop;
 }
 
-/** Runs `peerster` with `--json` redirected to a file, and resolves to the parsed file. */
+/** Runs `peerster` with its `--json` report written to a file, and resolves to the parsed report. */
 async function runPeerster(name, argv) {
   const json = `${RESULTS}/${name}.json`;
   const args = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
@@ -88,7 +88,9 @@ async function conform(name, nodeFlag, ...flags) {
   return [...failures.map((failure) => failure.split('\n', 1)[0]), ...failed];
 }
 
-/** Tests a correct variant once and resolves to the reported failures, all of which are false positives. */
+/**
+ * Tests a correct variant of the Go node once and resolves to the reported failures. Any failure is a false positive.
+ */
 async function findFalsePositives(variant, run) {
   const flag = `-variant=${variant === 'plain' ? '' : variant}`;
   const failures = await conform(`${variant}-${run}-conform`, flag);

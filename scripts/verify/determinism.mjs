@@ -9,10 +9,16 @@ import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = `${root}.cache/determinism`;
-/** The release to install from npm for each major version, unless that major version is running this script. */
+/**
+ * The exact Node.js release to install from npm for each major version. Nothing is installed for the major version that
+ * runs this script.
+ */
 const NODE_VERSIONS = { 20: '20.20.2', 22: '22.23.3' };
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
-/** Chromium's virtual time budget, after which it prints the DOM. Timers that are due immediately use no budget. */
+/**
+ * Value of Chromium's --virtual-time-budget flag. Chromium prints the DOM once this much virtual time has passed.
+ * Zero-delay timers do not advance virtual time.
+ */
 const VIRTUAL_TIME_BUDGET_MS = 100_000_000;
 
 const seeds = Number(process.argv[2] ?? 1_000);
@@ -52,7 +58,10 @@ writeFileSync(
 const runs = { 'Node 20 under load': withBusyCore(() => runOnNode(20)), 'Node 22': runOnNode(22), ...runInBrowser() };
 process.exit(compare(runs) ? 0 : 1);
 
-/** Runs all seeds on a major version of Node.js and returns the seed, digest and first failure of each run. */
+/**
+ * Runs every seed on the given major version of Node.js. Returns the seed, the digest and the first failure for each
+ * run.
+ */
 function runOnNode(major) {
   const since = performance.now();
   const digests = parseRuns(captureOutput(installNode(major), [`${directory}/run.cjs`]));
@@ -110,7 +119,7 @@ function installNode(major) {
 function captureOutput(program, args) {
   const run = spawnSync(program, args, { encoding: 'utf8', maxBuffer: 64 << 20, stdio: ['ignore', 'pipe', 'pipe'] });
   if (run.status === 0) return run.stdout;
-  // Throw instead of exiting, so that `withBusyCore` can stop its child process.
+  // Throw instead of exiting, so that `withBusyCore` gets a chance to stop its child process.
   throw new Error(`${program} failed: ${run.error?.message ?? run.stderr}`);
 }
 

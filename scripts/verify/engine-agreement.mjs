@@ -1,9 +1,10 @@
 // Runs six files from examples/networks on each engine, compares the real-time engines with the emulated engine, and
-// writes docs/studies/engine-agreement.md. Takes minutes because the networks run in real time.
+// writes docs/studies/engine-agreement.md. Takes several minutes because the networks run in real time.
 //
 //   node scripts/verify/engine-agreement.mjs [--runs 10] [--only NAME] [--check]
 //
-// With --check, the script fails if a run fails or a checked median differs by more than 10%.
+// With --check, the script fails if a run fails or if the median of a metric in CHECKED_METRICS differs from the
+// emulated result by more than 10%.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
@@ -29,12 +30,12 @@ requirePositiveInteger('--runs', values.runs);
 const REAL_TIME_ENGINES = ['local', 'processes'];
 const ENGINES = ['emulated', ...REAL_TIME_ENGINES];
 const TOLERANCE = 0.1;
-/** @type {Metric[]} Metrics that must agree within the tolerance. */
+/** @type {Metric[]} Metrics on which the engines must agree, within the tolerance. */
 const CHECKED_METRICS = [
   ['completion', 'time to full delivery, ms', 0],
   ['packetsPerDelivery', 'packets per delivery', 2],
 ];
-/** @type {Metric[]} Metrics that are only reported. */
+/** @type {Metric[]} Metrics that appear in the report but are not checked. */
 const REPORTED_METRICS = [
   ['timeTo50', 'median latency, ms', 0],
   ['timeTo99', '99th percentile latency, ms', 0],
@@ -47,7 +48,8 @@ const results = new Map();
 const loads = [];
 try {
   for (const file of FILES) {
-    for (const engine of ENGINES) await measure(file, engine); // Concurrent runs would compete for CPU time.
+    // Run the engines one at a time so that they do not compete for CPU time.
+    for (const engine of ENGINES) await measure(file, engine);
   }
 } finally {
   rmSync(directory, { recursive: true });

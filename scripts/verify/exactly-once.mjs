@@ -1,5 +1,5 @@
-// Runs examples/board/trial.py, which checks that the example counts every delivery exactly once while its processes
-// are killed at random.
+// Runs examples/board/trial.py, which kills the processes of the board example at random and checks that every delivery
+// is still counted exactly once.
 //
 //   node scripts/verify/exactly-once.mjs [SECONDS]
 import { resolve } from 'node:path';

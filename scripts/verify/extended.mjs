@@ -1,4 +1,5 @@
-// Runs every variant of the tests that `make test` only samples, regenerates all code, and checks the npm package.
+// Runs the full set of test variants, of which `make test` runs only a sample. Also regenerates all generated code and
+// checks the npm package.
 //
 //   node scripts/verify/extended.mjs
 import { runStep, runVitest } from '../lib/run-step.mjs';

@@ -1,9 +1,10 @@
-// Checks that CPU load does not cause false violations. Runs examples/networks/grade.yaml many times with Peerster's
-// own node at each level of background load. Fails if any run fails or more than 2% of the runs are invalid.
+// Checks that CPU load does not cause spurious protocol violations. For each level of background load, runs
+// examples/networks/grade.yaml many times with Peerster's own node. Fails if any run fails or if more than 2% of the
+// runs are invalid.
 //
 //   node scripts/verify/false-positives.mjs [--runs 200] [--loads 0,50,100] [--concurrency 1]
 //
-// Concurrent runs finish sooner, but they add to the background load.
+// A higher concurrency finishes sooner but adds to the background load.
 import { execFile, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -50,7 +51,10 @@ function startLoad(percent) {
   return stop;
 }
 
-/** Runs all seeds under `load` percent of background CPU load. Each concurrent process runs a range of seeds. */
+/**
+ * Runs the scenario once per seed with `load` percent of background CPU load. The seeds are divided among the
+ * concurrent processes.
+ */
 async function runUnderLoad(load) {
   const stop = startLoad(load);
   const startedAt = performance.now();
@@ -80,7 +84,7 @@ async function runSeeds(load, seed, count) {
   try {
     await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 26 });
   } catch (error) {
-    // Exit statuses 1 (FAIL) and 3 (INVALID) are outcomes, which are read from the JSON file.
+    // Exit statuses 1 (FAIL) and 3 (INVALID) are normal results rather than errors. The details are in the JSON file.
     if (error.code !== 1 && error.code !== 3) throw error;
     if (readFileSync(json, 'utf8') === '') throw error;
   }

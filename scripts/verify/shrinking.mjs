@@ -1,16 +1,17 @@
-// Checks that shrinking produces small, reproducible counterexamples. Takes minutes.
+// Checks that shrinking produces small, reproducible counterexamples. Takes several minutes.
 //
 //   node scripts/verify/shrinking.mjs [NAME_SUBSTRING]...
 //   node scripts/verify/shrinking.mjs nodes [NAME_SUBSTRING]...
 //
-// The first form injects bugs into the protocol and finds each with a random network of at least 20 nodes and 30 steps.
-// At least 90% must shrink to five nodes and five steps within a minute and replay with the same digest.
+// The first form injects bugs into the protocol core and exposes each bug with a random network of at least 20 nodes
+// and 30 steps. At least 90% of these networks must shrink to five nodes and five steps within a minute, and the result
+// must replay with the same digest.
 //
-// The second form injects bugs into stdio nodes in Go, Python and JavaScript. Of the first 30 bugs that a network
-// exposes, 27 must shrink to three nodes, two steps and a counterexample of five datagrams.
+// The second form injects bugs into stdio nodes written in Go, Python and JavaScript. Of the first 30 bugs that cause a
+// failure, 27 must shrink to three nodes, two steps and a counterexample of five datagrams.
 //
-// Substrings select bugs by name or file, and also print the minimal network files. For the selected JavaScript nodes,
-// the sequence diagrams are written to docs/media.
+// The optional arguments select bugs by name or by file. For the selected bugs, the script also prints the minimal
+// network files and, for JavaScript nodes, writes sequence diagrams to docs/media.
 import { writeFileSync } from 'node:fs';
 import { loadNodeEvaluator, loadWithMutant, withNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
@@ -19,7 +20,10 @@ import { requireKnownNames } from '../lib/arguments.mjs';
 
 const MAX_NODES = 5;
 const MAX_STEPS = 5;
-/** Maximum duration of one shrink. Protocol bugs are measured in CPU time, so other load does not count. */
+/**
+ * Time limit for shrinking one failure. For bugs in the protocol core, the limit applies to CPU time, so other load on
+ * the machine does not affect the result.
+ */
 const MAX_SECONDS = 60;
 const MIN_SHRUNK_FRACTION = 18 / 20;
 const MIN_LOCATED_FRACTION = 15 / 20;

@@ -43,7 +43,9 @@ async function runWholeSweep(outputDirectory) {
   return (performance.now() - startedAt) / 1_000;
 }
 
-/** Starts a shard and kills it after a random time of up to `seconds`, unless it finishes first. */
+/**
+ * Starts one shard of the sweep and kills it after a random delay of up to `seconds` seconds, unless it finishes first.
+ */
 async function runAndKillShard(outputDirectory, shard, seconds) {
   const child = spawn(
     process.execPath,
@@ -57,7 +59,7 @@ async function runAndKillShard(outputDirectory, shard, seconds) {
   clearTimeout(timer);
 }
 
-/** Returns the commands that `sweep merge` prints for completing the unfinished shards. */
+/** Returns the commands that `sweep merge` suggests for finishing the incomplete shards. */
 async function missingShards(outputDirectory) {
   const { output } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', outputDirectory]);
   return output.split('\n').filter((line) => line.startsWith('peerster network sweep '));

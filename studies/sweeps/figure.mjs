@@ -18,7 +18,8 @@ export function drawFigure(combinations) {
   const distinct = (key) => [...new Set(points.map((point) => point[key]))];
   const maxCost = Math.max(...points.map(({ cost }) => cost.high));
   const legend = distinct('strategy').map((label, index) => ({ label, dot: charts.dotStyle(index) }));
-  // Each loss rate is a separate chart with its own time axis, because packet loss changes the times most.
+  // Draw a separate chart with its own time axis for each loss rate, because packet loss has the largest effect on
+  // latency.
   const rows = distinct('loss').map((loss, row) =>
     charts.renderChart(`Time to the last delivery against packets per delivery, with ${loss * 100}% loss`, {
       width: 940,
@@ -46,7 +47,7 @@ function readEstimate(row, column, divisor) {
   return { median, low, high };
 }
 
-/** Returns connected medians with error bars in both directions. */
+/** Returns the plot marks for one data series: a line through the medians, with horizontal and vertical error bars. */
 function seriesMarks(points, index) {
   const position = { fx: 'topology', x: ({ cost }) => cost.median, y: ({ time }) => time.median };
   const errorBar = { ...position, stroke: charts.seriesStyle(index).color, strokeWidth: 1.4 };

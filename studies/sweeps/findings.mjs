@@ -4,7 +4,8 @@
 const [TIME, COST] = ['time_to_100_ms', 'packets_per_delivery'];
 
 /**
- * Returns the findings as Markdown. `combinations` holds the rows of medians.csv. Throws if the data contradicts one.
+ * Returns the findings as Markdown. `combinations` holds the rows of medians.csv. Throws if the data contradicts a
+ * finding.
  */
 export function findingsOf(combinations) {
   const select = (wanted) =>
@@ -100,7 +101,7 @@ function range(combinations, column) {
   return [...new Set([minOf(combinations, column), maxOf(combinations, column)].map(format))].join(' to ');
 }
 
-/** Divides the `column` value of each row in `rows` by that of the row at the same index in `baselines`. */
+/** Divides each value of `column` in `rows` by the corresponding value in `baselines`. */
 function ratios(baselines, rows, column) {
   return rows.map((other, at) => other[column] / baselines[at][column]);
 }

@@ -20,7 +20,7 @@ function drawPanel(title, options) {
 }
 
 function drawPull(pull) {
-  // A residue of zero means that the runs were too few to observe a missed node. Such points are omitted.
+  // Omit points with a residue of zero, which only means that there were too few runs to observe a missed node.
   const series = [
     { label: 'Demers et al. 1987', points: pull.map(({ published }) => published) },
     { label: 'measured', points: pull.filter(({ residue }) => residue > 0) },
@@ -58,7 +58,7 @@ function drawVariance(curves) {
 }
 
 function drawSampling(sampling) {
-  /** Sums the fraction of nodes with each in-degree over bins, and returns one point at the center of each bin. */
+  /** Groups the in-degree distribution into bins and returns one point at the center of each bin. */
   const toPoints = (fractionOf) =>
     Array.from({ length: 20 }, (_, bin) => {
       const degrees = Array.from({ length: BIN_WIDTH }, (_, offset) => bin * BIN_WIDTH + offset);

@@ -19,7 +19,9 @@ const DEMERS = [
  */
 const HYPARVIEW = { distance: 6.39, maxHops: 9 };
 
-/** For each crash percentage, the last digits of the names of the nodes that crash. Node n1 never crashes. */
+/**
+ * Maps each crash percentage to a set of digits. A node crashes if its name ends in one of them, so n1 never crashes.
+ */
 const CRASHED_NAME_SUFFIXES = { '50%': '02468', '80%': '02345689' };
 
 /** Runs all four protocols and returns the measurements. Throws if they deviate too far from the published results. */

@@ -14,7 +14,8 @@ const THEORY_STYLE = { stroke: color('quiet'), strokeDasharray: '5 4' };
 /** Returns an SVG document that plots measured, published and theoretical residue against rumors sent per node. */
 export function drawFigure(rows: readonly Row[], title: string): string {
   const measured = rows.map(({ k, traffic, residue }) => ({ k, traffic: traffic.mean, residue: residue.mean }));
-  // Sending a rumor m times per node to random nodes misses a fraction e^-m of them, a straight line on a log axis.
+  // If each node sends a rumor to m random nodes, a fraction e^-m of the nodes never receives it. This is a straight
+  // line on a log axis.
   const theory = [0, MAX_RUMORS_PER_NODE].map((traffic) => ({ traffic, residue: Math.exp(-traffic) }));
   const position = { x: 'traffic', y: 'residue' };
   const legend = [

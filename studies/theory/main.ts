@@ -1,5 +1,6 @@
-// Implements `make figures FIGURE=theory`: compares rumor mongering with Demers et al. 1987, writes
-// docs/studies/theory.md and its figure, and fails if the results for the default coin are out of tolerance.
+// Implements `make figures FIGURE=theory`. Compares rumor mongering with Demers et al. 1987 and writes
+// docs/studies/theory.md and its figure. Fails if the results for the default coin-flip probability are out of
+// tolerance.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { drawFigure } from './figure.js';

@@ -10,7 +10,7 @@ export const DEMERS = [
   { k: 5, residue: 0.008, traffic: 4.9 },
 ] as const;
 
-/** Expected means for the default coin (k = 2), with their tolerances. Traffic excludes Status packets. */
+/** Expected means and tolerances for the default coin-flip probability (k = 2). Traffic excludes Status packets. */
 export const DEFAULT_COIN_EXPECTED = {
   residue: 0.204,
   residueError: 0.006,

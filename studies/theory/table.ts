@@ -14,7 +14,7 @@ interface MeasurementConditions {
   readonly seeds: number;
 }
 
-/** Returns whether the residue and the traffic for the default coin (k = 2) are within their tolerances. */
+/** Returns whether the residue and the traffic for the default coin-flip probability (k = 2) are within tolerance. */
 export function agreesWithTheory(rows: readonly Row[]): boolean {
   const defaultCoin = rows.find(({ k }) => k === 2);
   if (defaultCoin === undefined) return false;

@@ -17,7 +17,10 @@ interface LargeNetwork {
   readonly origins: number;
   /** Interval between messages, in milliseconds. */
   readonly every: number;
-  /** Maximum copies per delivery for an origin's first message, and for its fourth and later messages. */
+  /**
+   * Maximum average number of copies that a node may receive of an origin's first message, and of its fourth and later
+   * messages.
+   */
   readonly copies: readonly [first: number, later: number];
 }
 

@@ -57,7 +57,10 @@ const fileImports = imports.filter(({ to }) => isFile(to));
 const packageImports = imports.filter(({ to }) => !isFile(to));
 const format = ({ from, to }: Edge): string => `${from} imports ${to}`;
 
-/** Returns the imports within `directory` that point upward or sideways, or that involve a file in no layer. */
+/**
+ * Returns the imports within `directory` that violate the layering. These are imports from the same or a higher layer,
+ * and imports that involve a file outside all layers.
+ */
 function findViolations(edges: readonly Edge[], layers: Layers, directory = ''): readonly string[] {
   const modules = layers.flatMap((names, level) => names.map((name) => ({ prefix: directory + name, level })));
   const moduleOf = (path: string) => modules.find(({ prefix }) => path.startsWith(prefix));

@@ -30,7 +30,8 @@ const CLOSED = { name: 'PeersterError', reason: 'CLIENT_CLOSED' };
 
 test('closing a client fails pending and later calls with CLIENT_CLOSED', async () => {
   const { address, networks } = await startTestServer();
-  await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL }); // Virtual waits end at once.
+  // Use real sockets, because in virtual time the pending calls would time out immediately.
+  await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   const node = Node.connect(address, { node: 'n1' });
   const watch = await node.subscribe();
   const waits = [watch.next(), node.events().next(), node.awaitRumors({ absent: 2 }, { timeout: 1e9 })].map((wait) =>
@@ -40,7 +41,7 @@ test('closing a client fails pending and later calls with CLIENT_CLOSED', async 
   await Promise.all(waits);
   await expect(node.info()).rejects.toMatchObject(CLOSED);
   await node.close();
-}, 8_000); // Below 10 s, when a keepalive ping would end the calls anyway.
+}, 8_000); // The test timeout must be under 10 s, because at that point a keepalive ping would end the calls anyway.
 
 test('isUnreachable recognizes a call to a closed port', async () => {
   const [port] = await freePorts(1);
@@ -104,7 +105,7 @@ describe('Network and Node', () => {
     for (let times = 1; times < 10; times++) expect(await run()).toEqual(first);
   });
 
-  test('a watch times out in network time, and advanceTime: false leaves the clock alone', async () => {
+  test("a watch measures its timeout in network time, and does not advance the clock if advanceTime is false", async () => {
     const network = await openNetwork(LINE);
     const inbox = await network.node('n2').subscribe({ timeout: 3_000 });
     await expect(inbox.next()).rejects.toMatchObject({
@@ -150,7 +151,7 @@ describe('Network and Node', () => {
     await last.send('you are welcome', { to: 'n1' });
   });
 
-  test('messages reads all pages', async () => {
+  test("Node.messages returns the messages from all pages", async () => {
     const pages = new Map([
       ['', { messages: [{ text: 'one' }], nextPageToken: 'second' }],
       ['second', { messages: [{ text: 'two' }], nextPageToken: '' }],
@@ -215,7 +216,7 @@ test('describeFailure reports the output of each node, the missing rumors and th
   });
   await network.partition(['n3']);
   await network.node('n1').send('hello');
-  await network.advance(60_000); // Only Status packets follow the rumor.
+  await network.advance(60_000); // Advance time so that routine Status lines follow the rumor in the output.
   expect(await describeFailure(network)).toBe(`last output of n1:
   CLIENT MESSAGE hello
 last output of n2:
@@ -254,7 +255,7 @@ const live = (incarnation: string, number: number, ...messages: NodeMessage[]) =
 
 const streamError = (code = Status.UNAVAILABLE) => new ClientError('/watch', code, 'stream failed');
 
-/** Script step that blocks until the call is canceled. */
+/** A step in a scripted response that makes the call hang until it is canceled. */
 const SILENCE = 'silence';
 
 /** Simulates a call that never gets a response. */
@@ -286,7 +287,10 @@ function scriptedConnection(
   };
 }
 
-/** Returns the texts that a watch yields before it fails with OUT_OF_RANGE, which ends every script. */
+/**
+ * Returns the texts that a watch yields. Every scripted response ends with an OUT_OF_RANGE error, which stops the
+ * watch.
+ */
 async function collectTexts(connection: Connection, options: Parameters<typeof watch>[1] = {}): Promise<string[]> {
   const all: string[] = [];
   await expect(async () => {
@@ -296,7 +300,7 @@ async function collectTexts(connection: Connection, options: Parameters<typeof w
 }
 
 describe('watch', () => {
-  test('resumes after the last message when the connection is lost', async () => {
+  test("a watch resumes after the last message when the connection is lost", async () => {
     const { connection, requests } = scriptedConnection([
       [subscribed('one', 5), live('one', 6, message('a', 1, 5)), streamError()],
       [streamError()],
@@ -318,7 +322,7 @@ describe('watch', () => {
     expect(reconnects).toEqual([false, true, true]);
   });
 
-  test('drops only the rumors that a restarted node delivers again', async () => {
+  test("a watch drops only the duplicate rumors that a restarted node delivers", async () => {
     const { connection } = scriptedConnection(
       [
         [subscribed('one', 9), live('one', 10, message('a', 4, 9)), streamError()],
@@ -337,7 +341,7 @@ describe('watch', () => {
     expect(await collectTexts(connection)).toEqual(['a 4', 'b 7', 'a 5']);
   });
 
-  test('delivers older rumors after a restart if the watch started from the beginning', async () => {
+  test("a watch that started from the beginning delivers older rumors after the node restarts", async () => {
     const { connection, requests } = scriptedConnection(
       [
         [subscribed('one', 0), live('one', 1, message('a', 1, 0)), streamError()],
@@ -356,13 +360,13 @@ describe('watch', () => {
     expect(requests[0]).toEqual({ resumeToken: '', fromBeginning: true });
   });
 
-  test('fails immediately if the first subscription fails', async () => {
+  test("a watch fails immediately if its first subscription fails", async () => {
     const { connection, requests } = scriptedConnection([[streamError()]]);
     await expect(watch(connection).next()).rejects.toThrow(/UNAVAILABLE/);
     expect(requests).toHaveLength(1);
   });
 
-  test('reconnects if a new stream gets no response', async () => {
+  test("a watch reconnects if a new stream gets no response", async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { connection, requests } = scriptedConnection([
@@ -379,7 +383,7 @@ describe('watch', () => {
   test.each([
     ['getVersionVector', { code: Status.UNAVAILABLE, message: 'the server did not respond within 10000 ms' }],
     ['listMessages', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
-  ])('fails if the server hangs in %s', async (method, error) => {
+  ])("a watch fails if the server hangs in %s", async (method, error) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { connection } = scriptedConnection([[subscribed('one', 0), SILENCE]]);
@@ -388,7 +392,7 @@ describe('watch', () => {
     await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(20_000)]);
   });
 
-  test('ends without an error if the signal aborts between attempts', async () => {
+  test("a watch ends without an error if it is aborted between connection attempts", async () => {
     const stop = new AbortController();
     const { connection } = scriptedConnection([[subscribed('one', 0), streamError()]]);
     const watching = watch(connection, { signal: stop.signal, onDisconnected: () => stop.abort() });
@@ -397,7 +401,7 @@ describe('watch', () => {
 });
 
 describe('Deduplicator', () => {
-  test('accepts a rumor that the restarted node published with a reused ID', () => {
+  test("Deduplicator accepts a rumor that the restarted node published with a reused ID", () => {
     const seen = new Deduplicator();
     expect(seen.add(message('a', 1, 0, ''))).toBe(true);
     seen.startNewLog();
@@ -405,7 +409,7 @@ describe('Deduplicator', () => {
     expect(seen.add(message('a', 1, 1))).toBe(false);
   });
 
-  test('resets an origin whose first ID reappears with a different text', () => {
+  test("Deduplicator resets an origin whose first ID reappears with a different text", () => {
     const seen = new Deduplicator();
     expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
     seen.startNewLog();
@@ -414,7 +418,7 @@ describe('Deduplicator', () => {
     ).toEqual([false, true, true]);
   });
 
-  test('keeps its state if only the origin has restarted its IDs', () => {
+  test("Deduplicator keeps its state if only the origin has restarted its IDs", () => {
     const seen = new Deduplicator();
     for (const id of [1, 2]) seen.add(message('a', id, 0));
     seen.startNewLog();
@@ -422,21 +426,21 @@ describe('Deduplicator', () => {
     expect(seen.add(message('a', 2, 1))).toBe(false);
   });
 
-  test('tracks each node separately in a network-wide watch', () => {
+  test("Deduplicator tracks each node separately in a network-wide watch", () => {
     const seen = new Deduplicator();
     seen.add({ ...message('a', 1, 0), node: 'n2' });
     seen.startNewLog();
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
-  test('drops rumors from epochs before the start of the watch', () => {
+  test("Deduplicator drops rumors from epochs that ended before the watch started", () => {
     const seen = new Deduplicator();
     seen.markSeen([{ origin: 'a', epoch: 2, lastId: 2 }]);
     seen.startNewLog();
     expect([1, 2, 3].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
   });
 
-  test('accepts every message that has no ID', () => {
+  test("Deduplicator accepts every message that has no ID", () => {
     const seen = new Deduplicator();
     seen.startNewLog();
     const simple = NodeMessage.fromPartial({

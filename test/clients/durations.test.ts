@@ -13,11 +13,11 @@ describe('toDuration', () => {
 });
 
 describe('fromDuration', () => {
-  test('restores whole milliseconds exactly', () => {
+  test("fromDuration converts whole milliseconds back without rounding errors", () => {
     fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 45 }), (ms) => fromDuration(toDuration(ms)) === ms));
   });
 
-  test('returns 0 for an unset Duration', () => {
+  test("fromDuration returns 0 for an unset Duration", () => {
     expect(fromDuration(undefined)).toBe(0);
   });
 });

@@ -1,5 +1,6 @@
 // @module-tag real-time
-// Runs the reference transcript in clients/README.md. Function names refer to its step numbers.
+// Runs the reference transcript in clients/README.md. The function names refer to the numbered steps of that
+// transcript.
 import { expect, test } from 'vitest';
 import {
   MessageKind,

@@ -6,11 +6,11 @@ import { findDeadLinks } from '../../docs/.vitepress/dead-links.mjs';
 import { checkSidebar, listPages } from '../../docs/.vitepress/sidebar.mjs';
 
 describe('sidebar', () => {
-  test('lists every page', () => {
+  test("the sidebar lists every documentation page", () => {
     expect(checkSidebar()).toEqual([]);
   });
 
-  test('reports an unlisted page', () => {
+  test("the sidebar check reports a page that is not listed", () => {
     expect(checkSidebar([...listPages(), 'guides/new.md'])).toContain('guides/new.md is missing from the sidebar');
   });
 });
@@ -24,7 +24,7 @@ describe('link check of the built site', () => {
     return findDeadLinks(site);
   }
 
-  test.each(['/', '#home', './guide.html#install', 'https://example.com/page#part'])('accepts %s', (href) => {
+  test.each(['/', '#home', './guide.html#install', 'https://example.com/page#part'])("the link check accepts %s", (href) => {
     expect(checkLink(href)).toEqual([]);
   });
 
@@ -32,7 +32,7 @@ describe('link check of the built site', () => {
     ['dead link', './missing.html'],
     ['dead anchor', './guide.html#missing'],
     ['dead anchor', '#install'],
-  ])('reports the %s %s', (problem, href) => {
+  ])("the link check reports the %s %s", (problem, href) => {
     expect(checkLink(href)).toEqual([`index.html: ${problem} ${href}`]);
   });
 });

@@ -58,7 +58,7 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
     /** The anti-entropy interval determines whether an unsolicited Status arrives during the stall. */
     const INTERVALS_MS = [300, 450, 600, 750, 900, 1_050];
 
-    /** Returns the violated requirements. A single attempt decides, so a repetition cannot hide a race. */
+    /** Returns the violated requirements. Each check runs only once, so that a retry cannot hide a race condition. */
     async function findViolations(antiEntropy: number, mutant = '', only?: Requirement): Promise<Requirement[]> {
       const node = `${directory}/Peerster -variant=slow-start -mutant=${mutant}`;
       const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node } as const;

@@ -57,7 +57,7 @@ function goExternal(directory: string): ExternalProgram {
   };
 }
 
-/** A program without a client that starts and then does nothing. */
+/** A program that starts and then does nothing. It has no client command. */
 const IDLE = shellProgram('echo ready; exec sleep 1000', { readyPattern: 'ready' });
 
 /** Starts a network of this program, expects the start to fail, and returns the error message. */

@@ -76,7 +76,10 @@ const TEXT = 'x'.repeat(60_000);
 /** Number of rumors to send. Their total size exceeds the heap limit by about 20%. */
 const RUMORS = 2_500;
 
-/** Sends 60 kB rumors one at a time, as each Status requests them. Retransmits after one second without a response. */
+/**
+ * Sends 60 kB rumors one at a time, waiting for the node's Status before sending the next. Retransmits after one second
+ * without a response.
+ */
 async function flood(socket: Socket, port: number): Promise<void> {
   for (let id = 1; id <= RUMORS; ) {
     const datagram = encode(rumor('flood', id, TEXT), 'course');

@@ -270,8 +270,8 @@ func TestMain(*testing.M) { os.Args = []string{"node", "--stdio"}; main() }
 `;
 
 /**
- * With an empty build cache, `go test` first downloads and compiles gRPC, which takes minutes on a busy machine. Go's
- * own `-timeout` flag limits the time in which the compiled tests run.
+ * Timeout for the whole `go test` command. With an empty build cache, Go first downloads and compiles gRPC, which takes
+ * minutes on a busy machine. The tests themselves are limited by Go's `-timeout` flag.
  */
 const GO_BUILD_TIMEOUT_MS = 900_000;
 

@@ -123,7 +123,7 @@ describe('stdio nodes', () => {
     );
   });
 
-  test("shrinking ends at a stdio node's first wrong response and shows the correct response next to it", async () => {
+  test("shrinking stops at a stdio node's first wrong response and shows the correct response next to it", async () => {
     const scenario = parseNetworkFile(
       withPrograms(
         `${RING.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,

@@ -97,7 +97,8 @@ function write(directory: string, files: Readonly<Record<string, string | Uint8A
 }
 
 /**
- * Runs a network of the submission and asserts that its directory is unchanged. Returns the output and the exit status.
+ * Runs a network whose nodes use the submission, and asserts that the submission's directory is unchanged. Returns the
+ * output and the exit status.
  */
 async function run(
   directory: string,

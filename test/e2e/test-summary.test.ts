@@ -55,7 +55,10 @@ const failingTest = (failures: number) => `
   test('sample', () => {
     if (++attempts <= ${failures}) throw new Error('seed ' + process.env.PEERSTER_DEFAULT_SEED);
   });`;
-/** Vitest finds a tag anywhere in a file, so no complete tag may appear in this file. */
+/**
+ * Builds a module tag at run time. Vitest recognizes tags anywhere in a file, so a literal tag would apply to this test
+ * file.
+ */
 const moduleTag = (name: string) => `// @module-tag ${name}\n`;
 
 test('a real-time test that passes on its retry is listed as flaky and does not fail the run', () => {
@@ -161,7 +164,7 @@ test('a flaky Go test does not hide a package that fails to build, panics or exi
   expect(status).toBe(1);
 });
 
-test('a runner that fails during the retry fails the run although the retried test passes', () => {
+test("the run fails if the test runner fails during a retry, even if the retried test passes", () => {
   const script = `
     import { printSummary } from '${ROOT}scripts/check/outcomes.mjs';
     import { runWithRetry } from '${ROOT}scripts/check/retry.mjs';
@@ -170,7 +173,7 @@ test('a runner that fails during the retry fails the run although the retried te
   expect(runScript(script, {}).lines.at(-1)).toBe('1 passed, 1 failed');
 });
 
-test('no file that is retried uses fast-check, which would draw a new seed for the retry', () => {
+test("retried test files do not use fast-check, which would pick a new seed for the retry", () => {
   const { stdout } = spawnSync('grep', ['-rl', '--include=*.test.ts', "^import .* from 'fast-check'", 'test'], {
     cwd: ROOT,
     encoding: 'utf8',

@@ -26,7 +26,7 @@ export function codeBlocksIn(language: string): readonly CodeBlock[] {
         return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: block };
       },
     );
-    // The blocks of a harness tutorial are parts of one file.
+    // The code blocks in a harness tutorial form a single file, so they are concatenated.
     if (!page.startsWith('docs/getting-started/harness-') || language === 'sh') return blocks;
     return blocks.slice(0, 1).map((first) => ({ ...first, text: blocks.map((block) => block.text).join('\n') }));
   });

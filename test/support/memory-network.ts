@@ -126,8 +126,8 @@ interface MemoryNodeOptions {
   readonly peers?: readonly number[];
   readonly settings?: Partial<Settings>;
   /**
-   * Number of previous starts of this node, which gives each start a different random seed. If unset, the node never
-   * restarts and can therefore sign all messages of an event-loop iteration together.
+   * Number of times that this node has started before. Each start uses a different random seed. If unset, the node is
+   * assumed never to restart, which allows it to sign all messages from one event-loop iteration as a batch.
    */
   readonly start?: number;
   readonly strategy?: NodeOptions['strategy'];
@@ -144,7 +144,7 @@ export class MemoryNode {
   private readonly endpoint: Endpoint;
   private isFlushScheduled = false;
   private isStopped = false;
-  /** Time of the current wake-up. Previously scheduled wake-ups stay in the queue and are ignored. */
+  /** Time of the next scheduled wake-up. Superseded wake-ups stay in the queue and are ignored. */
   private wakeTime = Number.POSITIVE_INFINITY;
 
   constructor(

@@ -43,7 +43,7 @@ export interface NodeTarget {
   readonly network?: string | undefined;
 }
 
-/** Options of `Node.connect`. */
+/** Options for `Node.connect`. */
 export interface ConnectOptions extends NodeTarget, Credentials {}
 
 /** The backoff is capped so that the channel reconnects within a second, even after a long outage. */

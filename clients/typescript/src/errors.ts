@@ -21,7 +21,7 @@ const TRANSIENT_CODES: ReadonlySet<Status> = new Set([
   Status.CANCELLED,
 ]);
 
-/** Reason of a call that failed because the client was closed before or during the call. */
+/** Error reason for a call that failed because the client was closed before or during the call. */
 export const CLIENT_CLOSED = 'CLIENT_CLOSED';
 
 /**
@@ -59,7 +59,7 @@ export class PeersterError extends Error {
     return TRANSIENT_CODES.has(this.code) && this.reason !== CLIENT_CLOSED;
   }
 
-  /** Whether a node failed to do its job. False if the call was invalid or the server was unreachable. */
+  /** Whether the error was caused by a misbehaving node, rather than by an invalid call or an unreachable server. */
   get isNodeFailure(): boolean {
     return NODE_FAILURE_REASONS.has(this.reason);
   }
@@ -87,7 +87,10 @@ export function asTransientError(error: unknown): PeersterError | undefined {
 }
 
 const READ_ONLY_METHOD = /^(Get|List|Watch|Await|Explain)/;
-/** Methods that take effect again when they are retried. SendMessage is handled separately. */
+/**
+ * Methods that are not safe to retry, because a second call would repeat their effect. SendMessage is handled
+ * separately.
+ */
 const NON_IDEMPOTENT_METHODS = new Set([
   'CreateNetwork',
   'AddNodes',
@@ -135,7 +138,7 @@ export const errorMiddleware: ClientMiddleware = async function* errorMiddleware
 
 /**
  * Converts a gRPC error, taking the reason and metadata from the call's trailer. The library that decodes the trailer
- * is loaded on the first error because it takes a third as long to load as all of gRPC.
+ * is loaded only when the first error occurs, because it would add a third to gRPC's load time.
  */
 export async function fromGrpcError(error: ClientError, trailer: Metadata | undefined): Promise<PeersterError> {
   const tlsFailure = explainConnectionFailure(error);

@@ -1,4 +1,4 @@
-// Constructors of common faults for `Network.addFaults`. Build other faults with `network.Fault.fromPartial`.
+// Helpers that create common faults for `Network.addFaults`. Build other faults with `network.Fault.fromPartial`.
 
 import { DelayFault, Fault } from '../../../src/gen/peerster/v1alpha/network.js';
 import { toDuration } from './durations.js';

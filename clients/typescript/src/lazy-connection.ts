@@ -31,7 +31,8 @@ export function createLazyConnection(address: string, connect: () => Promise<Ser
     node: (target) => createLazyClient(NodeServiceDefinition, calls, async () => (await open()).node(target)),
     close: async () => {
       calls.close();
-      const connection = await open().catch(() => undefined); // Calls report connection errors; `close` does not.
+      // Ignore a failure to connect. The calls that needed the connection have already reported it.
+      const connection = await open().catch(() => undefined);
       await connection?.close();
     },
   };

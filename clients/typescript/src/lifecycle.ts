@@ -11,13 +11,15 @@ import {
 import { unsupportedError } from './errors.js';
 import type { CallOptions, RestartOptions } from './options.js';
 
-/** What the client has learned about a node. A `Network` shares this object with the `Node` and keeps it current. */
+/**
+ * The client's cached information about a node. A `Network` shares this object with the `Node` and keeps it up to date.
+ */
 export interface NodeIdentity {
   name?: string | undefined;
   gossipAddress?: string | undefined;
 }
 
-/** Implements the methods of `Node` that have the same names. */
+/** The implementation behind the `Node` methods of the same names. */
 export interface NodeLifecycle {
   kill(options: CallOptions): Promise<unknown>;
   /** Returns the node's gossip address after the restart. */
@@ -49,7 +51,7 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
   return {
     kill: (options) => rpc.crashNodes(request, options),
     restart: async (options) => {
-      await rpc.crashNodes(request, options); // RestartNodes skips running nodes.
+      await rpc.crashNodes(request, options); // Crash the node first, because RestartNodes skips running nodes.
       return (await restartNodes(rpc, request, options))[0]?.gossipAddress;
     },
     pause: (options) => rpc.pauseNodes(request, options),
@@ -57,7 +59,10 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
   };
 }
 
-/** Restarts the selected nodes that are down. Always sends the memory mode explicitly. */
+/**
+ * Restarts the selected nodes that are down. The request always specifies whether the nodes keep their in-memory state,
+ * rather than relying on the server's default.
+ */
 export async function restartNodes(
   rpc: NetworkServiceClient,
   request: { readonly network: string; readonly nodes: DeepPartial<NodeSelection> },

@@ -73,7 +73,9 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     readonly name: string,
     /** Whether {@link Network.open} found an existing network instead of creating one. */
     readonly existed = false,
-    /** The server's notes on input that it ignored or defaults that it assumed when it created the network. */
+    /**
+     * Notes from the server about any input that it ignored and any defaults that it applied when creating the network.
+     */
     readonly notes: readonly string[] = [],
   ) {
     this.rpc = connection.networks;
@@ -266,11 +268,11 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
-   * Restarts killed nodes. Like real processes, the nodes lose their memory, unless `keepMemory` is set, and keep their
-   * persistent storage. Running nodes are unaffected, so `restart('*')` restarts exactly the nodes that are down.
-   * `Node.restart` also restarts a running node.
+   * Restarts killed nodes. Like real processes, the nodes keep their persistent storage but lose their in-memory state,
+   * unless `keepMemory` is set. Running nodes are unaffected, so `restart('*')` restarts exactly the nodes that are
+   * down. To restart a running node, use `Node.restart`.
    *
-   * @param nodes - Nodes or names, then optional options, for example `restart('n3', { keepMemory: true })`.
+   * @param nodes - Nodes or names, optionally followed by options, for example `restart('n3', { keepMemory: true })`.
    * @returns The names of the selected nodes.
    * @throws {PeersterError} `INVALID_STATE` if a named node is paused, or `UNSUPPORTED` if a node does not support
    *   `keepMemory`.

@@ -24,7 +24,7 @@ import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
 import { Subscription, type WatchOptions, watch } from './watch.js';
 
-/** Options of {@link Node.send}. */
+/** Options for {@link Node.send}. */
 export interface SendOptions extends CallOptions {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly to?: string | undefined;
@@ -141,7 +141,7 @@ export class Node implements AsyncDisposable {
     return this.close();
   }
 
-  /** Returns the node's name and addresses, as far as the client has learned them. */
+  /** Returns the node's name and addresses, if known. */
   toString(): string {
     const { name, gossipAddress } = this.identity;
     return formatObject('Node', { name, gossipAddress, address: this.address });
@@ -405,8 +405,8 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Restarts the node, killing it first if it is running. Like a real process, the node loses its memory, unless
-   * `keepMemory` is set, and keeps its persistent storage.
+   * Restarts the node, killing it first if it is running. Like a real process, the node keeps its persistent storage
+   * but loses its in-memory state, unless `keepMemory` is set.
    *
    * A process from `startNode` keeps its addresses. A node of a network on real sockets may get a new port, in which
    * case `gossipAddress` is updated.

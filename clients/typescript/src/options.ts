@@ -9,13 +9,13 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Options of calls that wait for a condition. */
+/** Options for calls that wait for a condition. */
 export interface WaitOptions extends CallOptions {
   /** Maximum wait, in milliseconds of network time. Default: 10,000 for a node, 60,000 for a network. */
   readonly timeout?: number;
 }
 
-/** Options of `Node.restart` and `Network.restart`. */
+/** Options for `Node.restart` and `Network.restart`. */
 export interface RestartOptions extends CallOptions {
   /**
    * Whether the node keeps its in-memory state. Nodes that run as separate processes or external programs do not

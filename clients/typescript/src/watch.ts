@@ -21,7 +21,7 @@ import { toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
 
-/** Options of `Node.watch`, `Node.subscribe` and `Network.watch`. */
+/** Options for `Node.watch`, `Node.subscribe` and `Network.watch`. */
 export interface WatchOptions {
   /** Whether to start with the next new message or with the oldest message in the log. Default: `now`. */
   readonly from?: 'now' | 'beginning' | undefined;
@@ -29,7 +29,7 @@ export interface WatchOptions {
   readonly resumeToken?: string | undefined;
   /** Restricts the messages by origin, kind or conversation. Default: all messages. */
   readonly filter?: Partial<MessageFilter> | undefined;
-  /** Ends the watch without an error. */
+  /** Aborting this signal ends the watch without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Maximum wait for each message, in milliseconds of network time, after which the watch fails with `TIMED_OUT`.
@@ -192,8 +192,8 @@ function timeoutError(timeout: number): PeersterError {
 }
 
 /**
- * Updates the deduplicator at the start of a stream. A watch that starts from now marks the node's existing rumors as
- * seen, because the node would deliver them again after a restart.
+ * Updates the deduplicator at the start of a stream. If the watch starts with `from: 'now'`, the node's existing rumors
+ * are marked as seen. Otherwise, they would look new when the node receives them again after a restart.
  */
 async function prepareDeduplicator(
   connection: Connection,
@@ -314,8 +314,9 @@ export class Deduplicator {
   }
 
   /**
-   * Resets an origin if the ID of its first rumor reappears with a different text. That happens when every node that
-   * had the rumor has lost its memory and the origin has restarted its IDs at 1.
+   * Resets the state for an origin if the ID of its first rumor reappears with a different text. This happens when the
+   * origin and every other node that had the rumor have lost their state, so the origin numbers its rumors from 1
+   * again.
    */
   private detectIdReuse(key: string, message: NodeMessage): void {
     const first = this.firstRumors.get(key);

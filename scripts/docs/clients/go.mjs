@@ -28,7 +28,7 @@ function documentPackage(program, name, cwd) {
   return editProse(markdown, (text) =>
     text
       .replace(/^(#+) /gm, '$1# ')
-      // Links to the source depend on the Git remote of the checkout.
+      // Remove source links from headings, because their URLs vary with the checkout's Git remote.
       .replace(/^#.*/gm, (heading) => heading.replace(/\[(.*?)\]\(<http.*?>\)/g, '$1'))
       .replace(/<a name="(.*?)"><\/a>\n?/g, `<a id="${name}.$1"></a>\n\n`)
       .replace(/\]\(<#(.*?)>\)/g, `](#${name}.$1)`)

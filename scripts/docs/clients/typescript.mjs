@@ -25,7 +25,7 @@ described in the [API reference](api.md).`,
 }
 
 function documentModule(file) {
-  // All modules share one page, so each anchor is prefixed with its module.
+  // All modules share one page, so prefix each anchor with the module name to keep it unique.
   const anchor = (target, id) => `${target.replace(/\.md$/, '')}.${id}`;
   const body = editProse(readFileSync(`${OUTPUT}/${file}`, 'utf8'), (text) =>
     text

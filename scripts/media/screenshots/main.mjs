@@ -32,7 +32,10 @@ try {
   await browser.close();
 }
 
-/** Runs a view's script against a new network server and returns the animated PNG. */
+/**
+ * Starts a network server, runs the browser script for one view of the web UI, and returns the recording as an animated
+ * PNG.
+ */
 async function recordView({ size, script }, colorScheme) {
   const server = spawn(process.execPath, ['dist/peerster.cjs', 'network', 'serve', '--port=0', '--ready'], {
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -1,6 +1,6 @@
 import UPNG from 'upng-js';
 
-/** Palette size that makes UPNG keep every color instead of quantizing. */
+/** A palette size of 0 selects lossless encoding in UPNG. */
 const LOSSLESS = 0;
 
 /**

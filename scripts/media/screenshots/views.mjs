@@ -1,8 +1,8 @@
 // Browser scripts for the screenshots of the web UI.
 
-/** Time between frames of an animation. Each frame is displayed for twice this time. */
+/** Interval between captured frames. Animations play at half speed, so each frame is displayed for twice this long. */
 const FRAME_INTERVAL_MS = 100;
-/** Display time of a final frame that has text to read. */
+/** How long the last frame of an animation is displayed, so that viewers have time to read its text. */
 const READING_TIME_MS = 2_500;
 
 const LAYOUT_SETTLE_MS = 2_000;
@@ -10,8 +10,9 @@ const LAYOUT_SETTLE_MS = 2_000;
 const SIZE = { width: 1280, height: 700 };
 
 /**
- * The network and the user actions for each view. `capture` records a frame. The first frame must make sense on its
- * own, because viewers without APNG support show only that frame.
+ * The views to record, each with a script that sets up a network and performs the user actions. A script calls
+ * `capture` to record a frame. The first frame must make sense on its own, because image viewers without APNG support
+ * show only that frame.
  */
 export const VIEWS = [
   {
@@ -44,7 +45,7 @@ export const VIEWS = [
   {
     name: 'lesson',
     size: SIZE,
-    /** Answers the questions of the lesson on partitions. */
+    /** Steps through the lesson on partitions and answers its questions. */
     async script({ page, url, capture }) {
       await page.goto(`${url}#/lesson-cut-1`);
       const answer = page.getByRole('button', { name: 'Only the west' });

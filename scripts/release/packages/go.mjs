@@ -11,7 +11,10 @@ const REPOSITORY = 'github.com/peerster/peerster';
 export const GO_MODULES = ['clients/go', 'clients/go/gossipnode'];
 const README = 'clients/go/README.md';
 
-/** Writes the modules in the working tree to `directory` in GOPROXY layout, as if fetched from the release tags. */
+/**
+ * Packages the Go modules from the working tree and writes them to `directory`, which can then be used as a GOPROXY.
+ * The result is the same as if the modules had been fetched from their release tags.
+ */
 export async function packGo(directory, version) {
   const tempDirectory = mkdtempSync(join(tmpdir(), 'peerster-module-'));
   try {
@@ -33,7 +36,10 @@ export async function packGo(directory, version) {
   }
 }
 
-/** Commits the modules in the working tree to a new Git repository and adds the release tags. Resolves to `path`. */
+/**
+ * Creates a Git repository at `path` that contains the Go modules from the working tree and their release tags.
+ * Resolves to `path`.
+ */
 async function makeRepository(path, version) {
   const env = { GIT_DIR: path, GIT_WORK_TREE: process.cwd() };
   const git = (...argv) =>
@@ -46,7 +52,8 @@ async function makeRepository(path, version) {
 }
 
 /**
- * Fetches the modules that `packGo` wrote into an empty module, and runs the README example. Resolves to the outcomes.
+ * Creates an empty Go module, adds the modules packaged by `packGo` as dependencies, and runs the README example.
+ * Resolves to the outcomes.
  */
 export async function testGoRelease(directory, version, env) {
   const cache = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
@@ -54,7 +61,9 @@ export async function testGoRelease(directory, version, env) {
   const sources = {
     GOPROXY: `file://${directory},file://${known}/cache/download,${proxy}`,
     GONOSUMDB: `${REPOSITORY}/*`,
-    GOMODCACHE: cache, // The user's cache would keep this trial version even after the real one is published.
+    // Use a temporary module cache. Otherwise, this test build would stay in the user's cache and shadow the published
+    // release with the same version.
+    GOMODCACHE: cache,
     GOFLAGS: '-modcacherw',
   };
   try {

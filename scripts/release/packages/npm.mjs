@@ -15,7 +15,8 @@ export async function packNpm(directory) {
   ]);
   if (status !== 0) throw new Error(`npm pack failed: ${output}`);
   const [{ filename, files }] = JSON.parse(stdout);
-  await pruneDependencies(join(directory, filename)); // --ignore-scripts skips postpack along with the build in prepack.
+  // --ignore-scripts avoids the rebuild in the prepack script, but it also skips postpack. Run that step directly.
+  await pruneDependencies(join(directory, filename));
   return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 

@@ -19,7 +19,10 @@ import { validateManifests } from './kubernetes-schemas.mjs';
 import { withSlurm } from './slurm.mjs';
 
 const TEN_NODES = 'scripts/verify/cluster/ten-nodes.yaml';
-/** A network with invalid DNS names, persistent storage, and both single-node and multi-node groups. */
+/**
+ * A network that exercises edge cases: node names that are not valid DNS names, persistent storage, and one node whose
+ * settings differ from the rest.
+ */
 const MIXED_NODES = `
 nodes: [n1, n2, n3, n4, Ann, "Bob $1", ann]
 topology: ring
@@ -62,14 +65,21 @@ const CHECKS = {
   'ten nodes started by Compose pass a partition scenario': () => runOnContainers('compose'),
 };
 
-/** Runs per parameter combination. Overrides the 1,000 runs of the example. */
+/**
+ * Number of runs for each combination of sweep parameters. The example itself uses 1,000, which would take too long
+ * here.
+ */
 const SWEEP_RUNS = 10;
 
-/** Shell scripts that are put on the PATH: `peerster` runs this build with shorter sweeps, and `docker` runs podman. */
+/**
+ * Wrapper scripts to put on the PATH. The `peerster` wrapper runs the current build with fewer runs per sweep, and the
+ * `docker` wrapper runs podman.
+ */
 const PROGRAMS = {
   peerster: `case "$2 $3" in "sweep merge") ;; sweep*) set -- "$@" --runs ${SWEEP_RUNS} ;; esac
 exec node '${resolve('dist/peerster.cjs')}' "$@"`,
-  // podman-compose supports neither `up --wait` nor `cp`, and its `down` leaves anonymous volumes and the network.
+  // podman-compose does not support `up --wait` or `cp`, and its `down` command leaves anonymous volumes and the
+  // network behind. The wrapper works around these gaps.
   docker: `shift
 project=$(basename "$PWD")
 case "$1" in
@@ -80,7 +90,10 @@ esac
 podman-compose "$@" && { [ "$1" != down ] || podman network rm --force "\${project}_default"; }`,
 };
 
-/** Renders a ten-node network and runs the printed commands, which start the nodes, run the scenario and clean up. */
+/**
+ * Runs `peerster network render` for a ten-node network, then executes the commands that it prints. Those commands
+ * start the nodes, run the scenario and clean up.
+ */
 async function runOnContainers(platform) {
   await preparePodman();
   await buildNodeImage();
@@ -100,8 +113,8 @@ async function runOnContainers(platform) {
 }
 
 /**
- * Waits up to two minutes for a TCP port to open. `network run` waits only 12 seconds, which may be too short when ten
- * containers start on a busy machine.
+ * Waits up to two minutes for a TCP port to open. The built-in 12-second timeout of `network run` may be too short when
+ * ten containers start on a busy machine.
  */
 async function awaitPort(port) {
   for (let tries = 240; tries > 0; tries--) {

@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { runOrThrow } from '../../check/run.mjs';
 
 /**
- * Installs the packages of any missing commands. Throws if that requires root access or apt-get is unavailable.
+ * Installs the Debian packages that provide any missing commands. Throws if a package is needed but this process is not
+ * root or apt-get is unavailable.
  *
  * @param packages The package name for each command.
- * @param extraPackages Packages to install as well if any command is missing.
+ * @param extraPackages Additional packages to install if any command is missing.
  */
 export async function installMissing(packages, extraPackages = []) {
   const missing = Object.keys(packages).filter((command) => spawnSync(command, ['--help']).error !== undefined);

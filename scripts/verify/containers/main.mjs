@@ -1,5 +1,5 @@
-// Tests examples/containers with podman: the image, the three nodes of the Compose file, recovery from a crash, and
-// restoring a lost volume from a backup. Requires a build and root access.
+// Tests examples/containers with podman. The checks build the image, start the three nodes in the Compose file, recover
+// from a crash, and restore a lost volume from a backup. Requires a build and root access.
 //
 //   node scripts/verify/containers/main.mjs [BASE_IMAGE]   the default base image contains this machine's Node.js
 import assert from 'node:assert/strict';
@@ -15,13 +15,13 @@ import { run, runOrThrow } from '../../check/run.mjs';
 import { installMissing } from './install.mjs';
 import { buildNodeImage, preparePodman } from './podman.mjs';
 
-/** The nodes of the Compose file, with the host addresses of their APIs and metrics. */
+/** The nodes in the Compose file, with the host addresses of their API and metrics endpoints. */
 const ALICE = { container: 'peerster_alice_1', address: '127.0.0.1:10000', metrics: 'http://127.0.0.1:9100' };
 const BOB = { container: 'peerster_bob_1', address: '127.0.0.1:10001', metrics: 'http://127.0.0.1:9101' };
 const CAROL = { container: 'peerster_carol_1', address: '127.0.0.1:10002', metrics: 'http://127.0.0.1:9102' };
 const NODES = [ALICE, BOB, CAROL];
 
-/** Directory that receives a copy of the client's TLS files. */
+/** Temporary directory into which the client's TLS files are copied. */
 const tls = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
 const backups = mkdtempSync(join(tmpdir(), 'peerster-backups-'));
 chownSync(backups, 65_534, 65_534);
@@ -29,10 +29,10 @@ const podman = (...argv) => runOrThrow('podman', argv);
 const compose = (...argv) =>
   runOrThrow('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
 const inspect = async ({ container }, format) => (await podman('inspect', '--format', format, container)).trim();
-/** Returns the environment variables that connect a `peerster` command on the host to a container's node. */
+/** Returns the environment variables that a `peerster` command on the host needs to reach a containerized node. */
 const clientEnv = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
 const peerster = (node, ...argv) => runOrThrow('node', ['dist/peerster.cjs', ...argv], { env: clientEnv(node) });
-/** Runs a `peerster` command in a temporary container that mounts a node's data volume and the backups. */
+/** Runs a `peerster` command in a temporary container, with a node's data volume and the backups mounted. */
 const runWithVolume = (volume, ...argv) =>
   podman('run', '--rm', `--volume=${volume}:/data`, `--volume=${backups}:/backups`, 'localhost/peerster', ...argv);
 
@@ -110,18 +110,18 @@ try {
   await compose('up', '--detach', '--no-build');
   process.exitCode = printSummary(await runChecks()).status;
 } finally {
-  // podman-compose cannot remove a container that is restarting.
+  // Remove the containers directly, because podman-compose cannot remove a container that is restarting.
   await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container));
   await compose('down', '--volumes');
   await podman('network', 'rm', '--force', 'peerster_default'); // podman-compose does not remove the network.
-  // The restore created this volume. If it remained, the next run would find old messages.
+  // Remove the volume that the restore check created, so that the next run does not see old messages.
   await run('podman', ['volume', 'rm', 'peerster_alice']);
   for (const directory of [tls, backups]) rmSync(directory, { recursive: true });
 }
 
 /**
- * Runs the checks in order and resolves to the outcomes. Stops at the first failure, because each check depends on the
- * state that the previous check left.
+ * Runs the checks in order and resolves to the outcomes. Stops at the first failure, because each check builds on the
+ * state left by the previous one.
  */
 async function runChecks() {
   const outcomes = [];
@@ -141,7 +141,7 @@ function watchMessages(node) {
     env: { ...process.env, ...clientEnv(node) },
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  const texts = new Set(); // A set, because some messages are delivered again after a restore.
+  const texts = new Set(); // Use a set to ignore duplicates, because some messages are delivered again after a restore.
   createInterface({ input: reader.stdout }).on('line', (line) => texts.add(JSON.parse(line).text));
   const until = async (text) => {
     for (let tries = 60; tries > 0 && !texts.has(text); tries--) await sleep(500);
@@ -151,8 +151,8 @@ function watchMessages(node) {
 }
 
 /**
- * Runs the container's health check until it passes. Podman schedules health checks with systemd timers, which are not
- * available on every machine.
+ * Runs the container's health check repeatedly until it passes. Podman normally schedules health checks with systemd
+ * timers, but systemd is not available on every machine.
  */
 async function awaitHealth({ container }) {
   for (let tries = 60; tries > 0; tries--) {

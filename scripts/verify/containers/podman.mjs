@@ -11,8 +11,8 @@ const PACKAGES = { podman: 'podman', runc: 'runc', 'podman-compose': 'podman-com
 const NETWORK_PACKAGES = ['netavark', 'aardvark-dns', 'iptables'];
 
 /**
- * Podman configuration for hosts that are themselves containers. Their resource limits are below podman's defaults, and
- * the crun runtime does not start in them.
+ * Podman configuration for running inside another container. In that environment, podman's default resource limits are
+ * too high and the crun runtime fails to start.
  */
 const CONFIG = `
 [containers]
@@ -30,10 +30,16 @@ export async function preparePodman() {
   process.env.CONTAINERS_CONF ??= path;
 }
 
-/** Tools that the program needs in addition to Node.js: `env` for the shebang line and `flock` for the data lock. */
+/**
+ * Executables that the program needs besides Node.js: `env` for the shebang line and `flock` for locking the data
+ * directory.
+ */
 const TOOLS = ['/usr/bin/env', '/usr/bin/flock'];
 
-/** Builds an image with only this machine's Node.js, `TOOLS` and their shared libraries. Resolves to its name. */
+/**
+ * Builds a minimal base image that contains this machine's Node.js, the executables in `TOOLS` and their shared
+ * libraries. Resolves to the image name.
+ */
 async function makeBaseImage() {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-base-'));
   const image = 'localhost/node-from-scratch';
@@ -51,7 +57,10 @@ async function makeBaseImage() {
   }
 }
 
-/** Builds the image in examples/containers on `base`, or by default on an image with this machine's Node.js. */
+/**
+ * Builds the image in examples/containers from the base image `base`. The default base image contains this machine's
+ * Node.js.
+ */
 export async function buildNodeImage(base) {
   const argument = `BASE=${base ?? (await makeBaseImage())}`;
   const file = 'examples/containers/Dockerfile';

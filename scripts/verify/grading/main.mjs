@@ -1,8 +1,9 @@
-// Grades a synthetic class end to end, from a Moodle archive to a Moodle worksheet, with the default grading file.
+// End-to-end check of the grader. Grades a class of synthetic submissions with the default grading file, starting from
+// a Moodle archive and ending with a Moodle worksheet.
 //
-// The submissions are copies of a node in test/fixtures, either correct or with an injected bug. Half of the
-// submissions are faulty for the 2018 profile, and a fifth for the 2021 profile. Grading is interrupted once and then
-// resumed. The check passes if exactly the correct submissions receive full points.
+// Each submission is a copy of a node in test/fixtures, with or without an injected bug. Half of the submissions have a
+// bug with the 2018 profile, and a fifth with the 2021 profile. Grading is interrupted once and then resumed. The check
+// passes if every correct submission, and no other, receives full points.
 //
 //   node scripts/verify/grading/main.mjs [--students=60] [--profile=2018] [--jobs=N]
 //   node scripts/verify/grading/main.mjs --students=10 --profile=2021
@@ -28,7 +29,7 @@ const { values } = parseArgs({
 });
 requirePositiveInteger('--students', values.students);
 
-/** Requirements of the EPFL course whose violations a network run or `peerster conform` detects reliably. */
+/** Course requirements for which a network run or `peerster conform` reliably detects violations. */
 const DETECTABLE_REQUIREMENTS = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
 
 const VARIANTS = ['', ...readGoNodeVariants()];
@@ -39,7 +40,10 @@ const FAULTS = [
 /** Time after which the first grading run is interrupted. */
 const INTERRUPT_AFTER_MINUTES = 4;
 
-/** Returns the Go node's source files in the given layout, with `variant` or `fault` enabled by default. */
+/**
+ * Returns the source files of the Go test node, arranged in the given project layout. The sources are patched to enable
+ * `variant` or `fault` by default.
+ */
 function submissionFiles({ variant = '', fault = '', layout = 'plain' }) {
   const read = (name) => readFileSync(join(SOURCES, name), 'utf8');
   const files = readdirSync(SOURCES, { recursive: true, withFileTypes: true })
@@ -57,7 +61,8 @@ function submissionFiles({ variant = '', fault = '', layout = 'plain' }) {
 /** @typedef {[name: string, files: Record<string, Buffer>]} Submission */
 
 /**
- * Returns a Go submission. Correct and faulty submissions alternate, and the name starts with which one it is.
+ * Returns a Go submission for a student. Correct and faulty submissions alternate, and the name's prefix indicates the
+ * kind.
  *
  * @returns {Submission}
  */
@@ -70,7 +75,7 @@ function createGoSubmission(student) {
 }
 
 /**
- * Returns a submission for the EPFL course since 2021. Every fifth submission is faulty.
+ * Returns a submission that uses the course's 2021 protocol. Every fifth submission has a bug.
  *
  * @returns {Submission}
  */

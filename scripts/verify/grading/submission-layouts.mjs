@@ -10,7 +10,7 @@ function moveFiles(files, node, client) {
   return Object.fromEntries(Object.entries(files).map(([path, text]) => [pathOf(path), text]));
 }
 
-/** Defines the flags with a `flag.FlagSet`, and one flag name with a constant. */
+/** Rewrites the node to define its flags with a `flag.FlagSet`, and to take one flag's name from a constant. */
 function withFlagSet(files) {
   const main = files['main.go']
     .replace('\t"flag"\n', '')

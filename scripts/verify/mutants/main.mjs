@@ -1,6 +1,6 @@
-// Mutation testing. Applies each mutant in test/mutants and runs the related tests, nearest first, until one fails.
-// Ends with a table that shows, for each module, the mutants caught and the size and normal duration of the test files
-// that caught them.
+// Mutation testing. Applies each mutant in test/mutants and runs the related tests, most relevant first, until one
+// fails. At the end, prints a table with the number of mutants caught in each module, along with the size and normal
+// running time of the test files that caught them.
 //
 //   node scripts/verify/mutants/main.mjs          tests all mutants
 //   node scripts/verify/mutants/main.mjs NAME …   tests the named mutants, or all mutants of the named modules
@@ -13,15 +13,19 @@ import { testsOf } from './nearest-tests.mjs';
 import { runnerOf } from './runners.mjs';
 
 process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
-/** Number of mutants tested at once, which matches the cores of a small machine. */
+/** Number of mutants to test in parallel, chosen for a two-core machine. */
 const CONCURRENCY = 2;
 /**
- * Number of test files in the first batch and in each later batch. The nearest file catches most mutants. Larger
- * batches could exceed the timeout, which would count as catching the mutant.
+ * Number of test files in the first batch and in each later batch. The first batch is small because the most relevant
+ * file usually catches the mutant. Later batches are limited in size because a timeout would wrongly count as catching
+ * the mutant.
  */
 const [FIRST_BATCH_SIZE, BATCH_SIZE] = [1, 6];
 
-/** Runs the tests related to a mutant, nearest first. In the result, `caught` is the first failed test, if any. */
+/**
+ * Runs the tests related to a mutant, most relevant first. The result's `caught` field is the first test that failed,
+ * if any.
+ */
 async function testMutant(mutant) {
   const runTests = runnerOf(mutant.file);
   const tests = testsOf(mutant.file);
@@ -47,8 +51,8 @@ function reportMutant({ mutant: { module, name }, caught, problem = 'no test cau
 }
 
 /**
- * Runs the test files on the original code, because a test that always fails proves nothing about a mutant. Resolves to
- * the duration of each file in seconds, or NaN if the file has a failure.
+ * Runs the test files against the unmodified code, to rule out tests that fail even without a mutant. Resolves to the
+ * duration of each file in seconds, or NaN for a file with a failing test.
  */
 async function runWithoutMutant(files) {
   const seconds = new Map();
@@ -88,7 +92,10 @@ function chooseMutants(names) {
   return process.exit(2);
 }
 
-/** Removes the mutants whose language is not installed, and prepares the Python environment if it is needed. */
+/**
+ * Filters out mutants in languages that are not installed, and sets up the Python environment if any remaining mutant
+ * needs it.
+ */
 async function skipMissingLanguages(mutants) {
   const [python, go] = [checkTool('python'), checkTool('go')];
   for (const skipReason of [python, go]) if (skipReason !== undefined) console.log(`SKIP  mutants: ${skipReason}`);

@@ -3,8 +3,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Tests that start processes or simulate whole networks. They are excluded because a mutant that only they catch
- * indicates a missing unit test.
+ * Matches the tests that start processes or simulate whole networks. These tests are excluded, because every mutant
+ * should be caught by a unit test.
  */
 const EXCLUDED_TESTS = /^test\/(e2e|simulation|clients\/live)\//;
 const IMPORT = /(?:from|import\(?) ?'(\.{1,2}\/[^']+)'/g;
@@ -30,7 +30,7 @@ function readImporters() {
   return found;
 }
 
-/** Returns the length of the shortest import chain to `file` from each file that depends on it. */
+/** For each file that imports `file` directly or indirectly, returns its distance from `file` in the import graph. */
 function distancesTo(file) {
   importers ??= readImporters();
   const distances = new Map([[file, 0]]);
@@ -40,8 +40,8 @@ function distancesTo(file) {
 }
 
 /**
- * Returns the test files that depend on `file`, nearest first. A test is nearer if its import chain is shorter or its
- * path shares more words with the path of `file`.
+ * Returns the test files that depend on `file`, most relevant first. A test ranks higher if it is closer to `file` in
+ * the import graph or if the two paths have more words in common.
  */
 export function testsOf(file) {
   const words = new Set(wordsOf(file));

@@ -23,7 +23,7 @@ const runWithTimeout = (argv, mutant, options) =>
     ? run(argv[0], argv.slice(1), options)
     : run('timeout', [`${TIMEOUT_SECONDS}`, ...argv], options);
 
-/** Adds a failure if the run timed out before any test failed. Throws if the runner failed for another reason. */
+/** Adds a failed outcome if the run timed out before any test failed. Throws if the test runner itself failed. */
 function addTimeoutFailure(outcomes, { status, output }, [file]) {
   if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
   if (status !== TIMEOUT_EXIT_STATUS)
@@ -64,7 +64,10 @@ async function runTypescript(files, mutant) {
   return addTimeoutFailure(outcomes, result, files);
 }
 
-/** Runs pytest. A mutant is applied to a copy of the package, which PYTHONPATH puts ahead of the installed package. */
+/**
+ * Runs pytest. If a mutant is given, it is applied to a copy of the package, and PYTHONPATH makes Python load that copy
+ * instead of the installed package.
+ */
 async function runPython(files, mutant) {
   const bin = await ensureVirtualEnv();
   const directory = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
@@ -90,7 +93,7 @@ async function runPython(files, mutant) {
   return addTimeoutFailure(outcomes, result, files);
 }
 
-/** The Go modules, most specific path first. `go test` runs in one module at a time. */
+/** Directories of the Go modules, with nested modules first. `go test` can test only one module at a time. */
 const GO_MODULES = ['clients/go/gossipnode', 'clients/go'];
 const moduleOf = (file) => GO_MODULES.find((directory) => file.startsWith(`${directory}/`));
 

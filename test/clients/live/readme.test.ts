@@ -1,5 +1,5 @@
-// Runs README.md, the tutorials and the API guide as a reader pastes them. Only the ports, the install prefix and the
-// path of the clone are substituted.
+// Runs the commands in README.md, the tutorials and the API guide exactly as a reader would paste them. Only the ports,
+// the install prefix and the path of the clone are substituted.
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, test } from 'vitest';
@@ -37,7 +37,10 @@ async function runShell(cwd: string, script: string) {
   return { status, stdout: shell.stdout, output: shell.stdout + shell.stderr };
 }
 
-/** Creates the file that a section asks for in an empty project, and runs the section's commands there. */
+/**
+ * Creates an empty project that contains the example file from a README section, and runs that section's commands in
+ * it.
+ */
 function runProject(heading: string, language: string) {
   const section = readSection(heading);
   const [, fileName] = /^Create `(.+)`:$/m.exec(section) ?? [];
@@ -105,7 +108,10 @@ describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('go',
   );
 });
 
-/** Installs the TypeScript client with links, because the install script rebuilds `dist` while other tests use it. */
+/**
+ * Shell commands that install the TypeScript client as symbolic links. The real install script would rebuild `dist`
+ * while other tests are using it.
+ */
 const LINK_PACKAGES = `mkdir -p node_modules/.bin
 ln -s '${ROOT}' node_modules/peerster
 ln -s '${ROOT}node_modules/vitest' node_modules/vitest

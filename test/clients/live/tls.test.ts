@@ -65,7 +65,7 @@ async function sendTo(server: string, options: ConnectOptions): Promise<unknown>
   return await node.send('hello');
 }
 
-test('a client with the copied files connects, even at an address that is not in the certificate', async () => {
+test("a client with copied certificates connects, even to an address that is not in the server certificate", async () => {
   const tls = copy(directory, 'three');
   const tunnel = new TcpProxy(address);
   cleanups.push(() => tunnel.close());
@@ -82,7 +82,7 @@ test('credentials come from the environment unless options override them', async
     vi.stubEnv('PEERSTER_TLS', copy(directory, 'authority', ['ca.pem']));
     vi.stubEnv('PEERSTER_TOKEN_FILE', tokens);
     await sendTo(address, {});
-    await plain.info(); // A started node ignores the environment.
+    await plain.info(); // The client returned by `startNode` ignores credentials in the environment.
     await sendTo(plain.address, { tls: '' });
   } finally {
     vi.unstubAllEnvs();
@@ -105,11 +105,11 @@ describe('server verification', () => {
       message: expect.stringContaining(message),
     });
 
-  test('rejects a certificate from a different CA', async () => {
+  test("the client rejects a server certificate from a different CA", async () => {
     await expectUntrusted(other.address, 'not signed by the CA in ca.pem; copy ca.pem, client.pem and client-key.pem');
   });
 
-  test('rejects an expired certificate', async () => {
+  test("the client rejects an expired server certificate", async () => {
     const expired = join(root, 'expired');
     cpSync(directory, expired, { recursive: true });
     runTls('renew', expired, '--days', '0');
@@ -117,7 +117,7 @@ describe('server verification', () => {
     await expectUntrusted((await start({ tls: expired })).address, 'has expired; run "peerster tls renew DIR"');
   });
 
-  test('rejects a server that does not use TLS', async () => {
+  test("a TLS client rejects a server that does not use TLS", async () => {
     await expectUntrusted(plain.address, 'does not use TLS');
   });
 });
@@ -142,7 +142,7 @@ describe('client authentication', () => {
   });
 });
 
-test('a token replaces the client certificate', async () => {
+test("a client can authenticate with a token instead of a certificate", async () => {
   const token = readFileSync(tokens, 'utf8').trim().split(/\s/).at(-1);
   await sendTo(address, { tls: copy(directory, 'with-token', ['ca.pem']), token });
 });

@@ -39,7 +39,7 @@ export class CrashTestNode {
     return connect(uiAddress);
   }
 
-  /** Starts the node and kills it at a random time. In 10% of calls, the node is killed during startup. */
+  /** Starts the node and kills it at a random time. One time in ten, the node is killed during startup. */
   async runUntilKilled(): Promise<void> {
     const { random } = this;
     const node = this.spawn();

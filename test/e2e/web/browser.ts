@@ -27,8 +27,8 @@ function throttleRendering({ interval, draws }: { readonly interval: number; rea
 }
 
 /**
- * Runs in each page before its own scripts. Lessons draw their seed from `Math.random`, so a seeded generator (a linear
- * congruential generator from Numerical Recipes) gives a retry the same lesson as the first attempt.
+ * Init script that replaces `Math.random` with a seeded linear congruential generator (from Numerical Recipes). Lessons
+ * pick their seed with `Math.random`, so a retried test gets the same lesson as its first attempt.
  */
 function seedMathRandom(seed: number): void {
   let state = seed;

@@ -7,8 +7,8 @@ import { test } from './browser.js';
 const NETWORK = 'lab';
 
 /**
- * Creates a network with a paused clock. A partition keeps seven rumors from A away from C, and A sends a private
- * message to B.
+ * Creates a network with a paused clock, in which a partition prevents seven of A's rumors from reaching C. A also
+ * sends a private message to B.
  */
 async function createCutNetwork(url: string): Promise<void> {
   const api = new Api(createConnectTransport({ baseUrl: url.replace(/\/$/, '') }), undefined);

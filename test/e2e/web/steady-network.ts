@@ -32,7 +32,7 @@ export interface Load {
 
 /** Interval between WatchNetwork responses, in milliseconds. */
 const WATCH_INTERVAL_MS = 20;
-/** Number of following nodes in the ring that each node is linked to. */
+/** Each node is linked to this many of its successors in the ring. */
 const LINKS_PER_NODE = 4;
 /** Number of events between two new rumors, and between two deliveries of the same rumor. */
 const SPACING = { rumor: 500, arrival: 5 };

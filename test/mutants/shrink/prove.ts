@@ -15,7 +15,10 @@ import { randomNetwork } from './random-network.js';
 /** Maximum number of seeds to try when searching for a failing network. */
 const MAX_SEEDS = 100;
 
-/** Wall-clock time limit for shrinking, in milliseconds. The limit is generous because the result reports CPU time. */
+/**
+ * Wall-clock time limit for shrinking, in milliseconds. The limit can be generous because speed is evaluated
+ * separately, by CPU time.
+ */
 const SHRINK_TIMEOUT_MS = 600_000;
 
 /** Result of shrinking a failure that a mutant of the core causes. */

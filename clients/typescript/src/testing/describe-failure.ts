@@ -8,7 +8,9 @@ export const MAX_LINES_SHOWN = 20;
 const MAX_NODES_SHOWN = 20;
 /** Prevents a hung server from blocking the end of a failed test. */
 const TIMEOUT_MS = 10_000;
-/** Lines that a node prints even when it is idle. For networks, the server filters these lines. */
+/**
+ * Matches lines that a node prints even when it is idle. For nodes in a network, the server already filters them out.
+ */
 const ROUTINE_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b/;
 /** The log line that every node prints at startup. */
 const STARTUP_LINE = /^\S+ info \[.*\] node started /;

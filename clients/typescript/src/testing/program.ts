@@ -130,7 +130,8 @@ export class Program implements AsyncDisposable {
   }
 
   private spawn(argv: readonly string[]): Run {
-    // A separate process group keeps Ctrl-C from reaching the child, so that the test runner can stop it in order.
+    // Start the child in its own process group so that Ctrl-C does not reach it. The test runner can then shut it down
+    // cleanly.
     const child = spawn(process.execPath, [findProgram(), ...argv], {
       env: this.env,
       cwd: this.cwd,
@@ -179,7 +180,7 @@ function findProgram(): string {
   return found;
 }
 
-/** Creates a temporary directory that is removed when this process exits, at the latest. */
+/** Creates a temporary directory. If it still exists when this process exits, it is removed then. */
 export function makeDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
   directories.add(directory);

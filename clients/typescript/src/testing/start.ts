@@ -18,7 +18,7 @@ import { makeDirectory, Program, type ReadyLine } from './program.js';
 const RECONNECT_TIMEOUT_MS = 10_000;
 const RECONNECT_INTERVAL_MS = 20;
 
-/** Options of {@link startNode}. */
+/** Options for {@link startNode}. */
 export interface StartNodeOptions {
   /** The node's name. Default: the default of `peerster node`. */
   readonly name?: string;
@@ -40,7 +40,7 @@ export interface StartNodeOptions {
   readonly flags?: readonly string[];
 }
 
-/** Server options of {@link startNetwork}. */
+/** Options for the server that {@link startNetwork} starts. */
 export interface StartNetworkOptions {
   /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
   readonly tls?: string;
@@ -156,7 +156,10 @@ export async function startNetwork(
   return Object.assign(await Network.create(server, { maxOutputLines: MAX_LINES_SHOWN, ...network }), { program });
 }
 
-/** Waits until the program is ready. If it fails to start, cleans up, because the caller gets nothing to close. */
+/**
+ * Waits until the program is ready. If startup fails, stops the program, because the caller has no handle with which to
+ * do so.
+ */
 async function readyOrStop(program: Program): Promise<ReadyLine> {
   try {
     return await program.ready();
@@ -176,7 +179,10 @@ async function connectToProgram(program: Program, address: string, ready: ReadyL
   return { ...connection, close };
 }
 
-/** Returns the program's own credentials. Credentials in the environment are meant for other servers. */
+/**
+ * Returns the credentials that the started program reported. Credentials in the environment are ignored because they
+ * belong to other servers.
+ */
 async function credentialsFor({ tls = '', tokenFile }: ReadyLine): Promise<Credentials> {
   if (tls !== '' || tokenFile === undefined) return { tls, token: '' };
   const { readToken } = await import('../credentials.js');
