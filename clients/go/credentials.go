@@ -34,8 +34,8 @@ var keepAlive = keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 *
 // The default is $PEERSTER_TLS.
 func WithTLS(directory string) grpc.DialOption { return tlsOption{directory: directory} }
 
-// WithToken returns a dial option that sends a bearer token from the server's -token-file with every call. An empty
-// token disables this. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
+// WithToken returns a dial option that sends a bearer token from the server's -token-file with every call. If the token
+// is empty, no token is sent. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
 func WithToken(token string) grpc.DialOption { return tokenOption{token: token} }
 
 type tlsOption struct {
@@ -130,8 +130,8 @@ func loadTLSConfig(directory string, hasToken bool) (*tls.Config, error) {
 	if hasToken && errors.Is(err, fs.ErrNotExist) {
 		return config, nil
 	}
-	// With config.Certificates, Go would withhold a certificate from an authority that the server does not accept, and
-	// the server could not report what is wrong with it.
+	// Always send the client certificate. With config.Certificates, Go sends it only if the server accepts its issuer,
+	// so the server could not report what is wrong with it.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return clientCertificate, nil }
 	return config, err
 }

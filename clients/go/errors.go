@@ -32,7 +32,7 @@ type Error struct {
 	cause    error
 }
 
-// Error returns "REASON: message". The gRPC code replaces an empty reason.
+// Error returns "REASON: message". If the reason is empty, the gRPC code is used instead.
 func (e *Error) Error() string {
 	reason := e.Reason
 	if reason == "" {

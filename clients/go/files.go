@@ -41,13 +41,13 @@ type uploadWriter struct {
 }
 
 func (s uploadWriter) Write(piece []byte) (int, error) {
-	// gRPC may still use a message after Send returns, but the caller reuses the buffer.
+	// Copy the data, because the caller reuses the buffer and gRPC may still read the message after Send returns.
 	request := &pb.ShareFileRequest{Content: &pb.ShareFileRequest_Data{Data: bytes.Clone(piece)}}
 	return len(piece), wrapUnlessEOF(s.stream.Send(request))
 }
 
-// wrapUnlessEOF wraps err but preserves io.EOF, which means that the node ended the call. The call's status has the
-// actual error.
+// wrapUnlessEOF wraps err but preserves io.EOF, which means that the node ended the call. In that case, the actual
+// error is in the call's status.
 func wrapUnlessEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.EOF
@@ -182,8 +182,8 @@ func (n *Node) Search(ctx context.Context, budget uint64, keywords ...string) (*
 	return n.search(ctx, &pb.SearchFilesRequest{Keywords: keywords, Budget: budget})
 }
 
-// FollowSearch tracks an existing search from its first match. It fails with reason UNKNOWN_SEARCH if the ID is
-// unknown.
+// FollowSearch attaches to an existing search and replays its matches from the beginning. It fails with reason
+// UNKNOWN_SEARCH if the ID is unknown.
 func (n *Node) FollowSearch(ctx context.Context, id uint32) (*Search, error) {
 	return n.search(ctx, &pb.SearchFilesRequest{SearchId: id})
 }

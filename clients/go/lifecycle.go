@@ -57,8 +57,8 @@ func (n *Node) Kill(ctx context.Context) error {
 // in-memory state unless [KeepMemory] is given. Persistent storage survives. A node from [StartNode] keeps its flags
 // and addresses. A network node may get a new gossip address. The Node and its watches remain usable.
 //
-// Restart fails with reason UNSUPPORTED for a node from [Connect] or if the node cannot keep its memory, and with
-// NOT_STARTED if a process from [StartNode] fails to start.
+// Restart fails with reason UNSUPPORTED for a node from [Connect] or if the node does not support [KeepMemory], and
+// with NOT_STARTED if a process from [StartNode] fails to start.
 func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	memory := memoryFor(options)
 	switch {

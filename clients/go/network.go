@@ -45,7 +45,7 @@ type Network struct {
 
 // ConnectNetwork returns a client for the named network on the server at address (host:port). The name may be empty if
 // the server has exactly one network. The connection is established on the first call. The caller must call
-// [Network.Close]. The options and errors are those of [Connect].
+// [Network.Close]. See [Connect] for the options and errors.
 //
 //	network, err := peerster.ConnectNetwork("127.0.0.1:10100", "board")
 func ConnectNetwork(address, name string, options ...grpc.DialOption) (*Network, error) {
@@ -58,7 +58,7 @@ func ConnectNetwork(address, name string, options ...grpc.DialOption) (*Network,
 }
 
 // CreateNetwork creates a network on the running server at address (host:port). The network keeps running after
-// [Network.Close]; use [Network.Delete] to stop it. The options are those of [Connect].
+// [Network.Close]; use [Network.Delete] to stop it. See [Connect] for the options.
 //
 // CreateNetwork fails with reason INVALID_REQUEST or INVALID_SETTING if the request is invalid, with NAME_IN_USE if the
 // name is taken, and with PROGRAM_FAILED if an external program fails to build or start.
@@ -94,7 +94,8 @@ func OpenNetwork(ctx context.Context, address, name string, request *npb.CreateN
 // Existed reports whether [OpenNetwork] found an existing network instead of creating one.
 func (n *Network) Existed() bool { return n.existed }
 
-// Notes returns the server's remarks on the request that created the network, such as ignored input and assumed values.
+// Notes returns the server's notes about any input that it ignored and any defaults that it applied when creating the
+// network.
 func (n *Network) Notes() []string { return n.notes }
 
 // Name returns the network's name on its server. It is empty if [ConnectNetwork] was called without a name.

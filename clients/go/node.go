@@ -56,7 +56,7 @@ func Connect(address string, options ...grpc.DialOption) (*Node, error) {
 // the address of the network server. See also [Node.GossipAddress].
 func (n *Node) Address() string { return n.address }
 
-// lookupTimeout limits the RPCs behind Name and GossipAddress, which take no context.
+// lookupTimeout is the timeout for the RPCs that Name and GossipAddress make, because those methods take no context.
 const lookupTimeout = 10 * time.Second
 
 // Name returns the node's name, which is the origin of the messages that the node publishes.
@@ -76,8 +76,8 @@ func (n *Node) Name() string {
 // GossipAddress returns the address at which peers reach the node: ip:port, or "virtual:N" on the emulated engine.
 //
 // Unless the node comes from [StartNode], GossipAddress makes an RPC that takes at most 10 seconds, because a restart
-// can change the address. If the RPC fails, GossipAddress returns the last known address, or "" if there is none. For
-// an emulated node that is down, the name substitutes for an unknown address.
+// can change the address. If the RPC fails, GossipAddress returns the last known address, or "" if there is none. If an
+// emulated node is down and its address is unknown, the node's name is returned instead.
 func (n *Node) GossipAddress() string {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -300,8 +300,8 @@ func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, timeout ti
 	return wrap(err)
 }
 
-// AwaitMessage waits until the node has the rumor identified by sent, the result of [Node.Send] on any node. The
-// timeout and errors are those of [Node.AwaitRumors].
+// AwaitMessage waits until the node has the rumor identified by sent, the result of [Node.Send] on any node. See
+// [Node.AwaitRumors] for the timeout and errors.
 func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, timeout time.Duration) error {
 	return n.AwaitRumors(ctx, VersionVector{sent.Origin: sent.Id}, timeout)
 }

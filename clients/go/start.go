@@ -15,7 +15,7 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// nodeEnvironment has the default environment variables of a node from StartNode.
+// nodeEnvironment contains the default environment variables for nodes that StartNode starts.
 var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
 
 // StartNode starts a standalone node in a new process, on free ports of 127.0.0.1, and waits until the node is ready.
@@ -80,7 +80,7 @@ func lastFlagValue(args []string, name string) (last string) {
 // because the server runs in a temporary directory. Downloaded files are deleted with that directory; read them with
 // [Node.ReadFile]. If request.Program is set, that program is built and run on this machine.
 //
-// StartNetwork fails with reason NOT_STARTED if the server does not start, or with an error of [CreateNetwork].
+// StartNetwork fails with reason NOT_STARTED if the server does not start, or with any error from [CreateNetwork].
 func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags ...string) (*Network, error) {
 	args := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
 	if request.Program != nil {

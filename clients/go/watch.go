@@ -291,8 +291,8 @@ func (w *Watch) resume(cause error) error {
 }
 
 // dedup filters out rumors that a watch has already delivered. One log never contains duplicates, so IDs are compared
-// only with the version vector from before the last log reset (earlier). Simple and private messages have no IDs and
-// always pass.
+// only with the version vector from before the last log reset, which is stored in the field earlier. Simple and private
+// messages have no IDs and always pass.
 type dedup struct {
 	highest, earlier map[vectorKey]uint32
 	first            map[vectorKey]*pb.NodeMessage
@@ -344,7 +344,8 @@ func (s *dedup) add(message *pb.NodeMessage) bool {
 }
 
 // detectIDReuse resets the state for an origin that has restarted its IDs at 1, which happens if every node that had
-// its rumors lost its memory. The sign is that the first ID seen from the origin reappears with a different text.
+// its rumors lost its state. This case is detected when the first ID seen from the origin reappears with a different
+// text.
 func (s *dedup) detectIDReuse(key vectorKey, message *pb.NodeMessage) {
 	first, known := s.first[key]
 	if known && (first.Id != message.Id || first.Text == message.Text) {

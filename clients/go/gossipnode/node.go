@@ -103,7 +103,7 @@ func printMessage(message Message, sender string, host *Host) {
 
 func printPeers(host *Host) { printText(host, "PEERS", strings.Join(host.peers, ",")) }
 
-// printText prints start and text, without a trailing space if text is empty.
+// printText prints the prefix start followed by text, without a trailing space if text is empty.
 func printText(host *Host, start, text string) {
 	if text == "" {
 		host.Println(start)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// echo sends each rumor back with its own name as the origin.
+// echo is a node that returns each rumor to the sender, with the origin replaced by the node's name.
 type echo struct {
 	*Host
 	timer *Timer

@@ -28,7 +28,7 @@ var (
 var defaultSeed = sync.OnceValue(func() uint64 { return uint64(rand.Uint32()) + 1 })
 
 const (
-	// maxReportedLines (per node) and maxReportedNodes limit the log of a failed test.
+	// maxReportedLines (per node) and maxReportedNodes limit how much node output is logged when a test fails.
 	maxReportedLines, maxReportedNodes = 20, 20
 	reportTimeout                      = 5 * time.Second
 )
@@ -141,7 +141,7 @@ func rerunCommand(test string, seed uint64) string {
 	return fmt.Sprintf("go test -run '^%s$'%s -peerster.seed=%d", name, engine, seed)
 }
 
-// reportLines logs the last output of the first nodes, without routine lines such as Status packets.
+// reportLines logs the recent output of up to maxReportedNodes nodes, omitting routine lines such as Status packets.
 func reportLines(ctx context.Context, t testing.TB, network *peerster.Network) {
 	shown := 0
 	for node, err := range network.NodeStatuses(ctx) {

@@ -1,4 +1,4 @@
-"""Tests for a persistent network whose server and reader are both killed."""
+"""Tests that a watch on a persistent network resumes after both the server and the client are killed."""
 
 from __future__ import annotations
 

@@ -98,7 +98,7 @@ def decode_value(kind: Any, value: int | bytes | None) -> Any:
 
 
 def read_fields(content: bytes) -> list[tuple[int, int | bytes | None]]:
-    """Returns the number and raw value of each field. The value is None for fixed-width wire types."""
+    """Returns the field number and raw value of each field. The value is None for fixed-width wire types."""
     fields: list[tuple[int, int | bytes | None]] = []
     offset = 0
     while offset < len(content):

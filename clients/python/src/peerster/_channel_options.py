@@ -2,8 +2,9 @@
 
 import os
 
-# While no call is active, only the backup poller notices that a connection is available again. Its default interval of
-# 5 seconds delays watches. gRPC reads this variable when it creates the first channel.
+# While no call is active, gRPC detects a restored connection only through its backup poller. Shorten the poller's
+# default interval of 5 seconds so that watches resume promptly. gRPC reads this variable when it creates the first
+# channel.
 os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "200")
 
 OPTIONS = (

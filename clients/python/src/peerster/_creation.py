@@ -82,7 +82,7 @@ class ExternalProgram:
 
 
 ExternalProgramOrDirectory = ExternalProgram | str | os.PathLike[str]
-"""An external program, or a directory from which its commands are detected."""
+"""An external program, or the path of a directory whose build and start commands are detected automatically."""
 
 
 class NetworkOptions(TypedDict, total=False):

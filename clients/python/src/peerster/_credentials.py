@@ -37,7 +37,7 @@ class _LocalServer(Protocol):
 def choose_credentials(
     process: _LocalServer | None, channel: object | None, tls: Directory | None, token: str | None
 ) -> Credentials:
-    """Returns the credentials of the started process if there is one, and otherwise applies the options."""
+    """Returns the started server's credentials if there is one, and otherwise loads them from the options."""
     if process is not None:
         return process.credentials
     if channel is None:

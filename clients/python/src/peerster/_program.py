@@ -51,12 +51,12 @@ def find_program(path_option: str | None = None) -> list[str]:
 
 def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:
     """Returns a command that starts a node again with the name and ports from its ready message."""
-    # The ready message has the advertised gossip address, so the host to bind must come from the flags.
+    # Take the bind host from the flags, because the ready message contains only the advertised gossip address.
     host, port = re.findall(r"(?:^|\0)--?gossipAddr[=\0]([^\0]*):(\d+)", "\0".join(command))[-1]
     gossip_port = int(port) or ready["gossipAddress"].rpartition(":")[2]
     ui_port = ready["uiAddress"].rpartition(":")[2]
     pinned = [f"-name={ready['name']}", f"-UIPort={ui_port}", f"-gossipAddr={host}:{gossip_port}"]
-    # The last value of a flag wins. A command from an earlier restart already ends with these flags.
+    # Append the flags, because the last value of a flag wins. After an earlier restart, they are already present.
     return list(command) if list(command[-len(pinned) :]) == pinned else [*command, *pinned]
 
 
@@ -101,7 +101,8 @@ class Process:
     def respawn(self, command: Sequence[str]) -> None:
         """Starts a new child with the same directory and environment. The previous child must have been stopped."""
         self.command = list(command)
-        # A new session keeps Ctrl-C from reaching the child, so that the test runner can shut it down in order.
+        # Start the child in a new session so that Ctrl-C does not reach it. The test runner can then shut it down
+        # cleanly.
         self._child = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,

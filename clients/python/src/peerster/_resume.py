@@ -102,8 +102,8 @@ class Deduplicator:
         return is_new
 
     def _detect_id_reuse(self, key: _Key, message: pb.NodeMessage) -> None:
-        # If the first ID that was seen reappears with a different text, every replica has lost its memory and the
-        # origin has restarted its IDs at 1.
+        # If the first ID that was seen reappears with a different text, every node that had the rumor has lost its
+        # state and the origin is numbering its rumors from 1 again.
         first = self._first.setdefault(key, message)
         if first.id == message.id and first.text != message.text:
             self._first[key] = message

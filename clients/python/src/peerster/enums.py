@@ -68,9 +68,9 @@ class NodeChange(_StrEnum):
     CRASHED = "crashed"
     """The node was killed or crashed."""
     RESTARTED = "restarted"
-    """The node restarted and kept its memory."""
+    """The node restarted and kept its in-memory state."""
     RESTARTED_WITHOUT_STATE = "restarted_without_state"
-    """The node restarted and lost its memory."""
+    """The node restarted and lost its in-memory state."""
     PAUSED = "paused"
     """The node was paused."""
     RESUMED = "resumed"
@@ -104,7 +104,7 @@ class PeerDialect(_StrEnum):
 
 
 class SyncMode(_StrEnum):
-    """When a node considers a message stored."""
+    """The point at which a node treats a message as stored."""
 
     UNSPECIFIED = "unspecified"
     ALWAYS = "always"
@@ -226,7 +226,7 @@ class ObstacleKind(_StrEnum):
     NO_REPLICA = "no_replica"
     """No running node has the rumor."""
     NO_PATH = "no_path"
-    """No path of links and running nodes leads from a replica to the node."""
+    """The node is unreachable from every running node that has the rumor."""
     LINK_FAILURE = "link_failure"
     """A fault drops all packets on a link that could deliver the rumor."""
     PACKET_LOSS = "packet_loss"
@@ -234,7 +234,7 @@ class ObstacleKind(_StrEnum):
     WAITING = "waiting"
     """A neighbor has the rumor and will send it no later than its next anti-entropy round."""
     IN_FLIGHT = "in_flight"
-    """The rumor has not yet reached the nodes between the replicas and the node."""
+    """The rumor is still spreading and has not yet reached the node's neighbors."""
 
 
 class Outcome(_StrEnum):

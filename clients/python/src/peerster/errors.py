@@ -19,7 +19,7 @@ _DOMAIN = "peerster"
 _CLIENT_CLOSED = "CLIENT_CLOSED"
 _CLOSED_MESSAGE = "the client is closed"
 _CHANNEL_CLOSED = "Channel closed!"
-"""Status message of a pending call whose synchronous channel was closed."""
+"""Status message that gRPC reports for a pending call when its synchronous channel is closed."""
 
 
 class PeersterError(Exception):
