@@ -29,14 +29,14 @@ export function resultsOf({ rows }: Measurement, { rounds, invalidJobs }: Rounds
       ? 'invalid'
       : threshold === undefined
         ? 'informational'
-        : meets(threshold, summary.median)
+        : meetsThreshold(threshold, summary.median)
           ? 'ok'
           : 'missed';
     return { id: row.id, about: row.description, unit: row.unit, values, threshold, ...summary, verdict };
   });
 }
 
-export function meets(
+export function meetsThreshold(
   { atLeast = Number.NEGATIVE_INFINITY, atMost = Number.POSITIVE_INFINITY }: Threshold,
   value: number,
 ): boolean {

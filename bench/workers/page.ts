@@ -10,7 +10,7 @@ import {
   measureFrames,
   measureMemory,
   measureOpening,
-  measureScrubs,
+  measureSeekLatency,
   percentile,
 } from '../../test/e2e/web/page-probe.js';
 import { type Load, serveSteadyNetwork } from '../../test/e2e/web/steady-network.js';
@@ -80,7 +80,7 @@ const measureScript: Measure = async (page, url, browser) => {
 const measureScrubbing: Measure = async (page, url) => {
   await page.goto(url);
   await page.waitForTimeout(LAYOUT_SETTLE_MS);
-  return { milliseconds: percentile(await measureScrubs(page, 20), 0.5) };
+  return { milliseconds: percentile(await measureSeekLatency(page, 20), 0.5) };
 };
 
 /** Measures the page's memory use after one minute, and its maximum growth during the next nine minutes. */

@@ -8,7 +8,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { testClients } from '../clients/main.mjs';
 import { printSummary } from './outcomes.mjs';
-import { drawRunSeed } from './retry.mjs';
+import { initDefaultSeed } from './retry.mjs';
 import { runCheck } from './run.mjs';
 import { runStaticChecks } from './static-checks.mjs';
 import { runTests } from './vitest.mjs';
@@ -60,7 +60,7 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 // Reduce garbage collection in the linter and the Go compiler. Both are short-lived Go programs and run faster this
 // way.
 process.env.GOGC ??= '400';
-drawRunSeed();
+initDefaultSeed();
 mkdirSync('.cache', { recursive: true });
 const { counts, status } = printSummary(await plan());
 writeFileSync('.cache/summary', `${counts}\n`);

@@ -9,7 +9,7 @@ import { randomInt } from 'node:crypto';
  * without an explicit seed use this value. Each test run therefore tries a new seed, while a retry uses the same seed
  * as the first attempt.
  */
-export function drawRunSeed() {
+export function initDefaultSeed() {
   process.env.PEERSTER_DEFAULT_SEED ||= String(randomInt(1, 2 ** 32));
   console.log(`Seed of this run: PEERSTER_DEFAULT_SEED=${process.env.PEERSTER_DEFAULT_SEED}`);
 }

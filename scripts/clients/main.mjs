@@ -6,7 +6,7 @@
 // A client whose language is not installed is skipped. If CI is set, a skipped client counts as a failure.
 import { fileURLToPath } from 'node:url';
 import { firstLine, printSummary } from '../check/outcomes.mjs';
-import { drawRunSeed } from '../check/retry.mjs';
+import { initDefaultSeed } from '../check/retry.mjs';
 import { recordChecksum } from '../generate/checksums.mjs';
 import { checkTool } from '../lib/tools.mjs';
 import { generateGo, testGo } from './go.mjs';
@@ -57,7 +57,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [command, ...names] = process.argv.slice(2);
   if (command === 'generate') await generateClients();
   else if (command === 'test' && names.every((name) => name in CLIENTS)) {
-    drawRunSeed();
+    initDefaultSeed();
     process.exitCode = printSummary(
       await testClients(names.length > 0 ? names : undefined, { isThorough: true }),
     ).status;

@@ -13,7 +13,7 @@
 // The optional arguments select bugs by name or by file. For the selected bugs, the script also prints the minimal
 // network files and, for JavaScript nodes, writes sequence diagrams to docs/media.
 import { writeFileSync } from 'node:fs';
-import { loadNodeEvaluator, loadWithMutant, withNode } from '../../test/mutants/shrink/build.mjs';
+import { loadNodeEvaluator, loadWithMutant, withMutantNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
 import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
@@ -83,7 +83,7 @@ async function checkNodeBugs(filters) {
   let [exposed, small, same] = [0, 0, 0];
   for (const fault of select(NODE_MUTANTS, filters)) {
     if (exposed === NODE_BUG_COUNT) break;
-    const evaluation = await withNode(fault, evaluateNode);
+    const evaluation = await withMutantNode(fault, evaluateNode);
     const language = fault.file.split('.').at(-1);
     if (evaluation === undefined) {
       console.log(`| ${fault.name} | ${language} | not found by any network |`);

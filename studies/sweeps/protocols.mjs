@@ -106,7 +106,7 @@ export const average = (values) => values.reduce((sum, value) => sum + value, 0)
 const mean = (reports, key) => average(reports.map((report) => report[key]));
 
 /** Returns the mean factor by which push-sum reduces the variance per round, from the second round to the last. */
-export function factorOf(curves) {
+export function varianceReductionFactor(curves) {
   return average(curves.map((curve) => (curve.at(-1).variance / curve[1].variance) ** (1 / (curve.length - 2))));
 }
 
@@ -131,7 +131,7 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
     'nearly every HyParView node is in five active views':
       hyparview.inDegrees.filter((degree) => degree === 5).length > 0.9 * hyparview.inDegrees.length,
     'HyParView reaches all surviving nodes after crashes': crashes.every(([, residue]) => residue < 0.001),
-    'push-sum halves the variance': near(factorOf(pushSum), 0.495, 0.03),
+    'push-sum halves the variance': near(varianceReductionFactor(pushSum), 0.495, 0.03),
     'swapping balances in-degrees best': swapper < 30 && swapper < healer && healer < neither,
   };
   const contradicted = Object.keys(claims).filter((claim) => !claims[claim]);
@@ -223,7 +223,7 @@ function pushSumSection({ pushSum }) {
 
 [\`push-sum.ts\`](../../examples/strategies/push-sum.ts) runs five times on 100 nodes. Kempe, Dobra and Gehrke 2003,
 "Gossip-based computation of aggregate information", bound the error using a potential function that shrinks by a factor
-of 1/2 − 1/(2n) per round, which is 0.495 here. The measured variance of the estimates shrinks by a factor of ${digits(factorOf(pushSum), 3)}.
+of 1/2 − 1/(2n) per round, which is 0.495 here. The measured variance of the estimates shrinks by a factor of ${digits(varianceReductionFactor(pushSum), 3)}.
 `;
 }
 

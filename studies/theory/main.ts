@@ -5,13 +5,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { drawFigure } from './figure.js';
 import { meanOf, simulateMongering } from './mongering.js';
-import { coinOf, DEMERS } from './published.js';
+import { continueProbability, DEMERS } from './published.js';
 import { agreesWithTheory, formatPage, type Row } from './table.js';
 
 const [NODES, SEEDS] = [1_000, 200];
 
 function measure(k: number): Row {
-  const outcomes = Array.from({ length: SEEDS }, (_, index) => simulateMongering(NODES, coinOf(k), index + 1));
+  const outcomes = Array.from({ length: SEEDS }, (_, index) =>
+    simulateMongering(NODES, continueProbability(k), index + 1),
+  );
   const row = {
     k,
     residue: meanOf(outcomes.map(({ residue }) => residue)),

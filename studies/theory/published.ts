@@ -19,7 +19,7 @@ export const DEFAULT_COIN_EXPECTED = {
 } as const;
 
 /** Returns the probability that a site continues mongering after each transmission, for the paper's parameter k. */
-export function coinOf(k: number): number {
+export function continueProbability(k: number): number {
   return 1 - 1 / k;
 }
 

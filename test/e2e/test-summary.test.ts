@@ -42,9 +42,9 @@ function runVitest(files: Readonly<Record<string, string>>, env: NodeJS.ProcessE
   symlinkSync(process.execPath, join(directory, 'bin/node'));
   const script = `
     import { printSummary } from './scripts/check/outcomes.mjs';
-    import { drawRunSeed } from './scripts/check/retry.mjs';
+    import { initDefaultSeed } from './scripts/check/retry.mjs';
     import { runTests } from './scripts/check/vitest.mjs';
-    drawRunSeed();
+    initDefaultSeed();
     process.exitCode = printSummary(await runTests(['unit', 'e2e'])).status;`;
   return runScript(script, { PATH: join(directory, 'bin'), NO_COLOR: '1', PEERSTER_BUILT: '1', ...env });
 }
@@ -164,7 +164,7 @@ test('a flaky Go test does not hide a package that fails to build, panics or exi
   expect(status).toBe(1);
 });
 
-test("the run fails if the test runner fails during a retry, even if the retried test passes", () => {
+test('the run fails if the test runner fails during a retry, even if the retried test passes', () => {
   const script = `
     import { printSummary } from '${ROOT}scripts/check/outcomes.mjs';
     import { runWithRetry } from '${ROOT}scripts/check/retry.mjs';
@@ -173,7 +173,7 @@ test("the run fails if the test runner fails during a retry, even if the retried
   expect(runScript(script, {}).lines.at(-1)).toBe('1 passed, 1 failed');
 });
 
-test("retried test files do not use fast-check, which would pick a new seed for the retry", () => {
+test('retried test files do not use fast-check, which would pick a new seed for the retry', () => {
   const { stdout } = spawnSync('grep', ['-rl', '--include=*.test.ts', "^import .* from 'fast-check'", 'test'], {
     cwd: ROOT,
     encoding: 'utf8',

@@ -2,10 +2,10 @@ import type { ProgramProcess, ProgramStarter } from '../../src/testbed/engines/s
 
 /** Returns a `ProgramStarter` that handles the events of every stdio node with a function instead of a process. */
 export function fakePrograms(answer: ProgramProcess['respond'], end = (): void => {}): ProgramStarter {
-  return poolOf(() => ({ begin: () => true, respond: answer, end }));
+  return fakeProgramStarter(() => ({ begin: () => true, respond: answer, end }));
 }
 
 /** Returns a `ProgramStarter` that calls `start` to create a fake process for each program instance. */
-export function poolOf(start: () => ProgramProcess): ProgramStarter {
+export function fakeProgramStarter(start: () => ProgramProcess): ProgramStarter {
   return { start, prepare: async () => {}, directoryOf: () => '.' };
 }

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { MUTANTS } from '../../../test/mutants/mutants.mjs';
 import { ensureVirtualEnv } from '../../clients/python.mjs';
 import { checkTool } from '../../lib/tools.mjs';
-import { testsOf } from './nearest-tests.mjs';
+import { findRelatedTests } from './nearest-tests.mjs';
 import { runnerOf } from './runners.mjs';
 
 process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
@@ -28,7 +28,7 @@ const [FIRST_BATCH_SIZE, BATCH_SIZE] = [1, 6];
  */
 async function testMutant(mutant) {
   const runTests = runnerOf(mutant.file);
-  const tests = testsOf(mutant.file);
+  const tests = findRelatedTests(mutant.file);
   const since = performance.now();
   let caught;
   let problem;

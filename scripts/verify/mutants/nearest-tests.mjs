@@ -43,7 +43,7 @@ function distancesTo(file) {
  * Returns the test files that depend on `file`, most relevant first. A test ranks higher if it is closer to `file` in
  * the import graph or if the two paths have more words in common.
  */
-export function testsOf(file) {
+export function findRelatedTests(file) {
   const words = new Set(wordsOf(file));
   const distances =
     file.endsWith('.ts') || file.endsWith('.tsx')

@@ -94,7 +94,7 @@ function outermost(events: readonly TraceEvent[]): TraceEvent[] {
 }
 
 /** Seeks to evenly spaced positions on the timeline and returns the time to render each position, in milliseconds. */
-export function measureScrubs(page: Page, places: number): Promise<readonly number[]> {
+export function measureSeekLatency(page: Page, places: number): Promise<readonly number[]> {
   return page.getByRole('slider', { name: 'Playback position' }).evaluate(async (slider: HTMLInputElement, places) => {
     const frame = (): Promise<number> => new Promise((resolve) => void requestAnimationFrame(resolve));
     const times: number[] = [];

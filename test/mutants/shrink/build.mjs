@@ -62,7 +62,7 @@ export const loadNodeEvaluator = () => load('prove-node', 'nodes');
  * @param {Mutant} mutant
  * @param {(faulty: string, correct: string) => Promise<T>} use
  */
-export async function withNode(mutant, use) {
+export async function withMutantNode(mutant, use) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
   const source = readFileSync(root + mutant.file, 'utf8');
   try {

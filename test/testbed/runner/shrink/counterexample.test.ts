@@ -7,7 +7,7 @@ import type { ProgramEvent, ProgramProcess, ProgramResponse } from '../../../../
 import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/counterexample.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
-import { fakePrograms, poolOf } from '../../../support/fake-programs.js';
+import { fakeProgramStarter, fakePrograms } from '../../../support/fake-programs.js';
 import { read } from '../../scenario/yaml/files.js';
 
 const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }';
@@ -40,7 +40,7 @@ timeline:
   - { at: 600 ms, publish: { from: n1, text: a } }
 end: 1 s
 `);
-  await buildCounterexample(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
+  await buildCounterexample(scenario, { seed: 1, invariants: false, programStarter: fakeProgramStarter(start) });
   // The run starts three program instances, and replaying their inputs starts more.
   expect(times.length).toBeGreaterThan(3);
   expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
