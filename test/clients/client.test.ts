@@ -105,7 +105,7 @@ describe('Network and Node', () => {
     for (let times = 1; times < 10; times++) expect(await run()).toEqual(first);
   });
 
-  test("a watch measures its timeout in network time, and does not advance the clock if advanceTime is false", async () => {
+  test('a watch measures its timeout in network time, and does not advance the clock if advanceTime is false', async () => {
     const network = await openNetwork(LINE);
     const inbox = await network.node('n2').subscribe({ timeout: 3_000 });
     await expect(inbox.next()).rejects.toMatchObject({
@@ -151,7 +151,7 @@ describe('Network and Node', () => {
     await last.send('you are welcome', { to: 'n1' });
   });
 
-  test("Node.messages returns the messages from all pages", async () => {
+  test('Node.messages returns the messages from all pages', async () => {
     const pages = new Map([
       ['', { messages: [{ text: 'one' }], nextPageToken: 'second' }],
       ['second', { messages: [{ text: 'two' }], nextPageToken: '' }],
@@ -300,7 +300,7 @@ async function collectTexts(connection: Connection, options: Parameters<typeof w
 }
 
 describe('watch', () => {
-  test("a watch resumes after the last message when the connection is lost", async () => {
+  test('a watch resumes after the last message when the connection is lost', async () => {
     const { connection, requests } = scriptedConnection([
       [subscribed('one', 5), live('one', 6, message('a', 1, 5)), streamError()],
       [streamError()],
@@ -322,7 +322,7 @@ describe('watch', () => {
     expect(reconnects).toEqual([false, true, true]);
   });
 
-  test("a watch drops only the duplicate rumors that a restarted node delivers", async () => {
+  test('a watch drops only the duplicate rumors that a restarted node delivers', async () => {
     const { connection } = scriptedConnection(
       [
         [subscribed('one', 9), live('one', 10, message('a', 4, 9)), streamError()],
@@ -341,7 +341,7 @@ describe('watch', () => {
     expect(await collectTexts(connection)).toEqual(['a 4', 'b 7', 'a 5']);
   });
 
-  test("a watch that started from the beginning delivers older rumors after the node restarts", async () => {
+  test('a watch that started from the beginning delivers older rumors after the node restarts', async () => {
     const { connection, requests } = scriptedConnection(
       [
         [subscribed('one', 0), live('one', 1, message('a', 1, 0)), streamError()],
@@ -360,13 +360,13 @@ describe('watch', () => {
     expect(requests[0]).toEqual({ resumeToken: '', fromBeginning: true });
   });
 
-  test("a watch fails immediately if its first subscription fails", async () => {
+  test('a watch fails immediately if its first subscription fails', async () => {
     const { connection, requests } = scriptedConnection([[streamError()]]);
     await expect(watch(connection).next()).rejects.toThrow(/UNAVAILABLE/);
     expect(requests).toHaveLength(1);
   });
 
-  test("a watch reconnects if a new stream gets no response", async () => {
+  test('a watch reconnects if a new stream gets no response', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { connection, requests } = scriptedConnection([
@@ -383,7 +383,7 @@ describe('watch', () => {
   test.each([
     ['getVersionVector', { code: Status.UNAVAILABLE, message: 'the server did not respond within 10000 ms' }],
     ['listMessages', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
-  ])("a watch fails if the server hangs in %s", async (method, error) => {
+  ])('a watch fails if the server hangs in %s', async (method, error) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const { connection } = scriptedConnection([[subscribed('one', 0), SILENCE]]);
@@ -392,7 +392,7 @@ describe('watch', () => {
     await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(20_000)]);
   });
 
-  test("a watch ends without an error if it is aborted between connection attempts", async () => {
+  test('a watch ends without an error if it is aborted between connection attempts', async () => {
     const stop = new AbortController();
     const { connection } = scriptedConnection([[subscribed('one', 0), streamError()]]);
     const watching = watch(connection, { signal: stop.signal, onDisconnected: () => stop.abort() });
@@ -401,7 +401,7 @@ describe('watch', () => {
 });
 
 describe('Deduplicator', () => {
-  test("Deduplicator accepts a rumor that the restarted node published with a reused ID", () => {
+  test('Deduplicator accepts a rumor that the restarted node published with a reused ID', () => {
     const seen = new Deduplicator();
     expect(seen.add(message('a', 1, 0, ''))).toBe(true);
     seen.startNewLog();
@@ -409,7 +409,7 @@ describe('Deduplicator', () => {
     expect(seen.add(message('a', 1, 1))).toBe(false);
   });
 
-  test("Deduplicator resets an origin whose first ID reappears with a different text", () => {
+  test('Deduplicator resets an origin whose first ID reappears with a different text', () => {
     const seen = new Deduplicator();
     expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
     seen.startNewLog();
@@ -418,7 +418,7 @@ describe('Deduplicator', () => {
     ).toEqual([false, true, true]);
   });
 
-  test("Deduplicator keeps its state if only the origin has restarted its IDs", () => {
+  test('Deduplicator keeps its state if only the origin has restarted its IDs', () => {
     const seen = new Deduplicator();
     for (const id of [1, 2]) seen.add(message('a', id, 0));
     seen.startNewLog();
@@ -426,21 +426,21 @@ describe('Deduplicator', () => {
     expect(seen.add(message('a', 2, 1))).toBe(false);
   });
 
-  test("Deduplicator tracks each node separately in a network-wide watch", () => {
+  test('Deduplicator tracks each node separately in a network-wide watch', () => {
     const seen = new Deduplicator();
     seen.add({ ...message('a', 1, 0), node: 'n2' });
     seen.startNewLog();
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
-  test("Deduplicator drops rumors from epochs that ended before the watch started", () => {
+  test('Deduplicator drops rumors from epochs that ended before the watch started', () => {
     const seen = new Deduplicator();
     seen.markSeen([{ origin: 'a', epoch: 2, lastId: 2 }]);
     seen.startNewLog();
     expect([1, 2, 3].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
   });
 
-  test("Deduplicator accepts every message that has no ID", () => {
+  test('Deduplicator accepts every message that has no ID', () => {
     const seen = new Deduplicator();
     seen.startNewLog();
     const simple = NodeMessage.fromPartial({

@@ -13,11 +13,11 @@ describe('toDuration', () => {
 });
 
 describe('fromDuration', () => {
-  test("fromDuration converts whole milliseconds back without rounding errors", () => {
+  test('fromDuration converts whole milliseconds back without rounding errors', () => {
     fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 45 }), (ms) => fromDuration(toDuration(ms)) === ms));
   });
 
-  test("fromDuration returns 0 for an unset Duration", () => {
+  test('fromDuration returns 0 for an unset Duration', () => {
     expect(fromDuration(undefined)).toBe(0);
   });
 });

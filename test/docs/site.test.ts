@@ -6,11 +6,11 @@ import { findDeadLinks } from '../../docs/.vitepress/dead-links.mjs';
 import { checkSidebar, listPages } from '../../docs/.vitepress/sidebar.mjs';
 
 describe('sidebar', () => {
-  test("the sidebar lists every documentation page", () => {
+  test('the sidebar lists every documentation page', () => {
     expect(checkSidebar()).toEqual([]);
   });
 
-  test("the sidebar check reports a page that is not listed", () => {
+  test('the sidebar check reports a page that is not listed', () => {
     expect(checkSidebar([...listPages(), 'guides/new.md'])).toContain('guides/new.md is missing from the sidebar');
   });
 });
@@ -24,15 +24,18 @@ describe('link check of the built site', () => {
     return findDeadLinks(site);
   }
 
-  test.each(['/', '#home', './guide.html#install', 'https://example.com/page#part'])("the link check accepts %s", (href) => {
-    expect(checkLink(href)).toEqual([]);
-  });
+  test.each(['/', '#home', './guide.html#install', 'https://example.com/page#part'])(
+    'the link check accepts %s',
+    (href) => {
+      expect(checkLink(href)).toEqual([]);
+    },
+  );
 
   test.each([
     ['dead link', './missing.html'],
     ['dead anchor', './guide.html#missing'],
     ['dead anchor', '#install'],
-  ])("the link check reports the %s %s", (problem, href) => {
+  ])('the link check reports the %s %s', (problem, href) => {
     expect(checkLink(href)).toEqual([`index.html: ${problem} ${href}`]);
   });
 });

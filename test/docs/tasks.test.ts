@@ -22,25 +22,25 @@ function runTasks(...args: string[]) {
 describe.each(Object.entries(CATALOG))('make %s', (target, { variable, tasks }) => {
   const names = Object.keys(tasks);
 
-  test("the Make target lists every task if no task is selected", () => {
+  test('the Make target lists every task if no task is selected', () => {
     const { status, stdout } = runTasks(target, '');
     expect(status).toBe(0);
     expect(stdout.match(/^[a-z-]+(?= \()/gm)).toEqual(names);
   });
 
-  test("the Make target rejects an unknown task and prints the valid names", () => {
+  test('the Make target rejects an unknown task and prints the valid names', () => {
     expect(runTasks(target, 'constructor')).toMatchObject({
       status: 2,
       stderr: `invalid ${variable} value "constructor": must be one of ${names.join(', ')}\n`,
     });
   });
 
-  test("every task of the Make target refers to an existing script", () => {
+  test('every task of the Make target refers to an existing script', () => {
     const paths = Object.values(tasks).flatMap(({ script }) => script.match(/\S+\.(mjs|ts)\b/g) ?? []);
     expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
   });
 
-  test("every task that is mentioned in the documentation or the sources exists", () => {
+  test('every task that is mentioned in the documentation or the sources exists', () => {
     const mention = new RegExp(`make ${target} ${variable}=(?!name\\b)([a-z-]+)`, 'g');
     const unknown = FILES.flatMap((path) =>
       [...readFileSync(join(ROOT, path), 'utf8').matchAll(mention)]

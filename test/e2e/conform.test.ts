@@ -71,7 +71,7 @@ test.concurrent('a node that also logs each output line with a timestamp is not 
   expect(requirements).toMatchObject([{ requirement: 'Q7', state: 'passed' }]);
 });
 
-test.concurrent("the checker skips a requirement if the client command lacks a placeholder that the check needs", async ({
+test.concurrent('the checker skips a requirement if the client command lacks a placeholder that the check needs', async ({
   expect,
 }) => {
   const program = `${process.execPath} ${PROGRAM}`;

@@ -161,7 +161,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
   }, 600_000);
 });
 
-test("submissions that fail to build with the same error stay ungraded after an interruption and are retried on the next run", async () => {
+test('submissions that fail to build with the same error stay ungraded after an interruption and are retried on the next run', async () => {
   const directory = newDirectory();
   for (const name of ['ann', 'bob', 'cleo', 'slow'])
     files({ 'main.go': 'package main', [name]: '' })(join(directory, 'class', name));
@@ -310,7 +310,7 @@ test('the grader asks for explicit commands instead of deducting points if it ca
   }
 });
 
-test("tools that a submission installs are on the PATH for configured commands, but not for dependency downloads", async () => {
+test('tools that a submission installs are on the PATH for configured commands, but not for dependency downloads', async () => {
   const writeSubmission: SubmissionWriter = (directory) => {
     files({ 'tools/python4': '#!/bin/sh\n' })(directory);
     chmodSync(join(directory, 'tools/python4'), 0o755);

@@ -45,7 +45,7 @@ describe('stack traces of the built program', () => {
     code: expect.stringContaining('.send('),
   };
 
-  test("the stack trace of an uncaught error shows the function, source file and line", async () => {
+  test('the stack trace of an uncaught error shows the function, source file and line', async () => {
     const node = programs.start(NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     expect(node.stderr).toMatch(/^peerster: Error: injected\n/);
@@ -63,20 +63,20 @@ describe('stack traces of the built program', () => {
     expect(node.stderr).toMatch(expected);
   });
 
-  test("stack traces still point to the sources if the program is copied to another directory", async () => {
+  test('stack traces still point to the sources if the program is copied to another directory', async () => {
     const node = programs.run(copyProgram(newDirectory()), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     expect(findSourceFrame(node.stderr)).toEqual(udpSendFrame);
   });
 
-  test("a stack trace in the JSON log shows the function, source file and line", async () => {
+  test('a stack trace in the JSON log shows the function, source file and line', async () => {
     const node = programs.start([...NODE_ARGS, '-output=json'], preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     const { cause } = JSON.parse(node.errorLines.at(-1) ?? '') as { cause: string };
     expect(findSourceFrame(cause)).toEqual(udpSendFrame);
   });
 
-  test("a stack trace from the supervisor process shows the source file and line", async () => {
+  test('a stack trace from the supervisor process shows the source file and line', async () => {
     // The supervisor catches spawn errors, so the injected code prints the stack trace itself before it throws.
     const env = preload(`
       if (process.argv[3] === 'supervisor') {
@@ -90,7 +90,7 @@ describe('stack traces of the built program', () => {
     });
   });
 
-  test("a stack trace from a worker thread shows the source file and line", async () => {
+  test('a stack trace from a worker thread shows the source file and line', async () => {
     const env = preload(`if (!require('node:worker_threads').isMainThread) process.cpuUsage = ${FAIL};`);
     const node = programs.start([...NODE_ARGS, '-strategy=examples/strategies/flood.ts'], env);
     expect(await node.exited).toBe(1);
@@ -100,7 +100,7 @@ describe('stack traces of the built program', () => {
     });
   });
 
-  test("stack frames keep their function names if the source maps are missing", async () => {
+  test('stack frames keep their function names if the source maps are missing', async () => {
     const node = programs.run(copyProgram(newDirectory(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-\w+\.cjs:\d+:\d+\)/);

@@ -26,8 +26,8 @@ import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.j
 import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
-import { fakePrograms } from '../support/fake-programs.js';
 import { codeBlocksIn } from '../support/code-blocks.js';
+import { fakePrograms } from '../support/fake-programs.js';
 import { requires } from '../support/requires.js';
 
 const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
@@ -261,7 +261,9 @@ describe('example nodes in the documentation', requires('python'), () => {
 
   test('the node in docs/reference/stdio-protocol.md first loses a message with seed 3, as that page says', async () => {
     const network = readCodeBlock('reference/stdio-protocol.md', 'yaml').replace(/^programs: .*$/m, '');
-    const runs = await runNetwork(withPrograms(network, exampleNodeCommand('reference/stdio-protocol.md')), { runs: 3 });
+    const runs = await runNetwork(withPrograms(network, exampleNodeCommand('reference/stdio-protocol.md')), {
+      runs: 3,
+    });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 

@@ -23,7 +23,7 @@ async function textsOf(node: Node): Promise<string[]> {
 }
 
 describe('Network', () => {
-  test("Network supports peers, messages, restarts and partitions on five emulated nodes", async () => {
+  test('Network supports peers, messages, restarts and partitions on five emulated nodes', async () => {
     await using network = await startNetwork({ topology: 'ring', nodes: 5 });
     expect([network.size, namesOf(network)]).toEqual([5, ['n1', 'n2', 'n3', 'n4', 'n5']]);
     const [n1, n2, n3, n4, n5] = network.nodes as [Node, Node, Node, Node, Node];
@@ -63,7 +63,7 @@ describe('Network', () => {
   });
 
   test.for(['emulated', 'local', 'processes'] as const)(
-    "Network kills and restarts a node on the %s engine",
+    'Network kills and restarts a node on the %s engine',
     async (engine) => {
       await using network = await startNetwork({ topology: 'line', nodes: 2, engine });
       const [n1, n2] = network.nodes as [Node, Node];
@@ -82,7 +82,7 @@ describe('Network', () => {
     },
   );
 
-  test("Network methods accept nodes, names and arrays, and keep the node list up to date", async () => {
+  test('Network methods accept nodes, names and arrays, and keep the node list up to date', async () => {
     await using network = await library.createEmbeddedNetwork({ topology: 'complete', nodes: 3 });
     const added = await network.addNode('extra', [network.node('n1')]);
     expect(added.gossipAddress).toBe((await added.info()).gossipAddress);
@@ -97,7 +97,7 @@ describe('Network', () => {
     expect(await network.runUntilDelivered({ extra: 1 }, 'n3', { timeout: 30_000 })).toBe(false);
   });
 
-  test("Network.refresh loads the nodes of an existing network", async () => {
+  test('Network.refresh loads the nodes of an existing network', async () => {
     await using started = await startNetwork({ topology: 'line', nodes: 2 });
     const { address } = started;
     await using network = Network.connect(address);
@@ -112,11 +112,11 @@ describe('Network', () => {
     [{ topology: 'ring' }, 'requires a number of nodes'],
     [{ nodes: 2, shape: { $case: 'graphml', value: '' } }, 'the shape option cannot be combined'],
     [{ nodes: 2, engine: 'docker' as 'local' }, 'invalid engine "docker"'],
-  ] as const)("creating a network fails with the invalid options %j", async ([options, message]) => {
+  ] as const)('creating a network fails with the invalid options %j', async ([options, message]) => {
     await expect(library.createEmbeddedNetwork(options)).rejects.toThrow(message);
   });
 
-  test("networks, nodes, watches and messages have readable string representations", async () => {
+  test('networks, nodes, watches and messages have readable string representations', async () => {
     await using network = await library.createEmbeddedNetwork({ name: 'demo', topology: 'line', nodes: 2 });
     const node = network.node('n1');
     await node.send('hello');
@@ -132,7 +132,7 @@ describe('Network', () => {
 });
 
 describe('Node', () => {
-  test("Node.restart keeps the addresses and the data directory of a process from startNode", async () => {
+  test('Node.restart keeps the addresses and the data directory of a process from startNode', async () => {
     await using node = await startNode({ name: 'alice', data: newDirectory() });
     const { name, gossipAddress, address } = node;
     await node.send('hello');
@@ -145,7 +145,7 @@ describe('Node', () => {
     expect((await rejectionOf(node.pause())).reason).toBe('UNSUPPORTED');
   });
 
-  test("a client can fetch the identity of a node that it did not start, but cannot kill that node", async () => {
+  test('a client can fetch the identity of a node that it did not start, but cannot kill that node', async () => {
     await using alice = await startNode({ name: 'alice' });
     await using bob = await startNode({ name: 'bob' });
     await using connected = Node.connect(alice.address);
@@ -157,13 +157,13 @@ describe('Node', () => {
 });
 
 describe('the package', () => {
-  test("every entry point exports the same Node, Network and PeersterError classes", () => {
+  test('every entry point exports the same Node, Network and PeersterError classes', () => {
     expect(library.Node).toBe(Node);
     expect(library.Network).toBe(Network);
     expect(library.PeersterError).toBe(PeersterError);
   });
 
-  test("an embedded node and the client throw the same error", async () => {
+  test('an embedded node and the client throw the same error', async () => {
     await using embedded = await library.EmbeddedNode.open({ name: 'alice', uiPort: 0 });
     await using remote = Node.connect(embedded.uiAddress);
     const text = 'x'.repeat(9_000);

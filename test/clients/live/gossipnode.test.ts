@@ -107,7 +107,7 @@ function testExample(example: Example): void {
     node = buildExample(example);
   });
 
-  test.concurrent("the example node passes in virtual time with a reproducible digest", async ({ expect }) => {
+  test.concurrent('the example node passes in virtual time with a reproducible digest', async ({ expect }) => {
     const [first, second] = await Promise.all([
       runNetwork(node, ...VIRTUAL, '--digest'),
       runNetwork(node, ...VIRTUAL, '--digest'),
@@ -119,7 +119,7 @@ function testExample(example: Example): void {
 
   if (!IS_THOROUGH) return;
 
-  test.concurrent("the example node passes the conformance checks", async ({ expect }) => {
+  test.concurrent('the example node passes the conformance checks', async ({ expect }) => {
     const { status, lines } = await programs.runToEnd(
       'conform',
       '--only',
@@ -132,12 +132,12 @@ function testExample(example: Example): void {
     expect([status, lines.filter((line) => line.startsWith('FAILED'))]).toEqual([0, []]);
   });
 
-  test.concurrent("the example node passes on real sockets unless the machine is overloaded", async ({ expect }) => {
+  test.concurrent('the example node passes on real sockets unless the machine is overloaded', async ({ expect }) => {
     const { status, lines } = await runNetwork(node, '--client', node);
     expect(status === 3 ? 0 : status, lines.join('\n')).toBe(0);
   });
 
-  test.concurrent("the example node fails in virtual time if its anti-entropy is disabled", async ({ expect }) => {
+  test.concurrent('the example node fails in virtual time if its anti-entropy is disabled', async ({ expect }) => {
     const { status, lines } = await runNetwork(buildExample(example, example.fault), ...VIRTUAL);
     expect([status, lines.find((line) => line.startsWith('outcome'))]).toEqual([1, 'outcome  FAIL']);
   });

@@ -15,7 +15,7 @@ async function checkUnderFaults(network: Network): Promise<readonly string[]> {
   return network.checkDelivery(texts);
 }
 
-test.concurrent("grade returns FAIL if the check function reports a failure or times out", async () => {
+test.concurrent('grade returns FAIL if the check function reports a failure or times out', async () => {
   const rude = await grade(line(2), async () => ['n1 is rude']);
   expect([rude.exitCode, String(rude)]).toEqual([1, 'FAIL\nn1 is rude']);
   const partitioned = await grade(line(2), async (network) => {

@@ -65,7 +65,7 @@ async function sendTo(server: string, options: ConnectOptions): Promise<unknown>
   return await node.send('hello');
 }
 
-test("a client with copied certificates connects, even to an address that is not in the server certificate", async () => {
+test('a client with copied certificates connects, even to an address that is not in the server certificate', async () => {
   const tls = copy(directory, 'three');
   const tunnel = new TcpProxy(address);
   cleanups.push(() => tunnel.close());
@@ -105,11 +105,11 @@ describe('server verification', () => {
       message: expect.stringContaining(message),
     });
 
-  test("the client rejects a server certificate from a different CA", async () => {
+  test('the client rejects a server certificate from a different CA', async () => {
     await expectUntrusted(other.address, 'not signed by the CA in ca.pem; copy ca.pem, client.pem and client-key.pem');
   });
 
-  test("the client rejects an expired server certificate", async () => {
+  test('the client rejects an expired server certificate', async () => {
     const expired = join(root, 'expired');
     cpSync(directory, expired, { recursive: true });
     runTls('renew', expired, '--days', '0');
@@ -117,7 +117,7 @@ describe('server verification', () => {
     await expectUntrusted((await start({ tls: expired })).address, 'has expired; run "peerster tls renew DIR"');
   });
 
-  test("a TLS client rejects a server that does not use TLS", async () => {
+  test('a TLS client rejects a server that does not use TLS', async () => {
     await expectUntrusted(plain.address, 'does not use TLS');
   });
 });
@@ -142,7 +142,7 @@ describe('client authentication', () => {
   });
 });
 
-test("a client can authenticate with a token instead of a certificate", async () => {
+test('a client can authenticate with a token instead of a certificate', async () => {
   const token = readFileSync(tokens, 'utf8').trim().split(/\s/).at(-1);
   await sendTo(address, { tls: copy(directory, 'with-token', ['ca.pem']), token });
 });
