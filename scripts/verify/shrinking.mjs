@@ -15,7 +15,7 @@
 import { writeFileSync } from 'node:fs';
 import { loadNodeEvaluator, loadWithMutant, withMutantNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
-import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
+import { PROTOCOL_MUTANTS } from '../../test/mutants/shrink/protocol-mutants.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
 
 const MAX_NODES = 5;
@@ -114,7 +114,7 @@ async function checkNodeBugs(filters) {
 
 const filters = process.argv.slice(2);
 if (filters[0] === 'nodes') await checkNodeBugs(filters.slice(1));
-const faults = select(PLANTED_FAULTS, filters);
+const faults = select(PROTOCOL_MUTANTS, filters);
 console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
 let [shrunk, located] = [0, 0];
 for (const fault of faults) {

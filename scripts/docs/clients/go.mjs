@@ -1,14 +1,14 @@
 // Generates the Go client reference with gomarkdoc, whose version is pinned in gomarkdoc/go.mod.
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { must } from '../../check/run.mjs';
+import { runOrThrow } from '../../check/run.mjs';
 import { editProse, formatPage } from './markdown.mjs';
 
 const PACKAGES = { peerster: 'clients/go', peerstertest: 'clients/go/peerstertest' };
 
 export async function goReference() {
   const program = resolve('.cache/go/bin/gomarkdoc');
-  await must('go', ['build', '-o', program, 'github.com/princjef/gomarkdoc/cmd/gomarkdoc'], {
+  await runOrThrow('go', ['build', '-o', program, 'github.com/princjef/gomarkdoc/cmd/gomarkdoc'], {
     cwd: 'scripts/docs/clients/gomarkdoc',
   });
   return formatPage({

@@ -1,7 +1,7 @@
 // Generates the Python client reference with griffe2md, whose version is pinned in requirements.txt.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
-import { must } from '../../check/run.mjs';
+import { runOrThrow } from '../../check/run.mjs';
 import { editProse, formatPage } from './markdown.mjs';
 
 const REQUIREMENTS = 'scripts/docs/clients/requirements.txt';
@@ -32,7 +32,7 @@ function simplify(text) {
 async function installTools() {
   const installed = `${ENVIRONMENT}/requirements.txt`;
   if (existsSync(installed) && readFileSync(installed).equals(readFileSync(REQUIREMENTS))) return;
-  await must('python3', ['-m', 'venv', '--clear', ENVIRONMENT]);
-  await must(`${ENVIRONMENT}/bin/pip`, ['install', '--quiet', '--requirement', REQUIREMENTS]);
+  await runOrThrow('python3', ['-m', 'venv', '--clear', ENVIRONMENT]);
+  await runOrThrow(`${ENVIRONMENT}/bin/pip`, ['install', '--quiet', '--requirement', REQUIREMENTS]);
   copyFileSync(REQUIREMENTS, installed);
 }

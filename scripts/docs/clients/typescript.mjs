@@ -1,6 +1,6 @@
 // Generates the TypeScript client reference with TypeDoc, which is installed in docs/.
 import { readFileSync } from 'node:fs';
-import { must } from '../../check/run.mjs';
+import { runOrThrow } from '../../check/run.mjs';
 import { editProse, formatPage } from './markdown.mjs';
 
 const OUTPUT = '.cache/typedoc';
@@ -13,7 +13,7 @@ const MODULES = {
 };
 
 export async function typescriptReference() {
-  await must('docs/node_modules/.bin/typedoc', ['--options', 'docs/typedoc.json', '--out', OUTPUT]);
+  await runOrThrow('docs/node_modules/.bin/typedoc', ['--options', 'docs/typedoc.json', '--out', OUTPUT]);
   return formatPage({
     source: 'clients/typescript',
     title: 'TypeScript client',

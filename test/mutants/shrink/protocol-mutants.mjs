@@ -10,7 +10,7 @@ const coreMutant = (name, file, find, replace) => ({
   replace: replace.replaceAll('shouldMutate()', 'globalThis.shouldMutate()'),
 });
 
-export const PLANTED_FAULTS = [
+export const PROTOCOL_MUTANTS = [
   coreMutant(
     'an out-of-order rumor is accepted',
     'rumors/rumor-store.ts',
