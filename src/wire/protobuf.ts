@@ -153,7 +153,6 @@ export class ProtobufReader {
 }
 
 /** Returns the encoded size of a varint, in bytes. */
-
 export function varintSize(value: number): number {
   if (value < 0x80) return 1;
   let size = 1;

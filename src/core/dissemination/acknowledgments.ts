@@ -18,15 +18,11 @@ import type { PeerSessions } from './session.js';
 export class Acknowledgments implements Timer {
   private readonly pending = new LinkedMap<Peer, PendingAck>();
   deadline = 0;
-  /**
-   * Time of the last acknowledgment sent to each peer that does not support bundles, in milliseconds. The time is
-   * recorded only when `mayAcknowledge` applies its rate limit.
-   */
   isArmed = false;
   next: Timer | undefined = undefined;
   /**
-   * Time of the last acknowledgment to each peer without bundle support, in milliseconds. Recorded only when
-   * `mayAcknowledge` applies its rate limit.
+   * Time of the last acknowledgment sent to each peer that does not support bundles, in milliseconds. The time is
+   * recorded only when `mayAcknowledge` applies its rate limit.
    */
   private acknowledgedAt: Map<Peer, number> | undefined = undefined;
 

@@ -48,10 +48,6 @@ export class AntiEntropy implements Timer {
 
   fire(now: number): void {
     const { antiEntropy, antiEntropyJitter } = this.parts.settings;
-    /**
-     * The peer that was chosen in the previous period. It is not chosen twice in a row, so a node with two neighbors
-     * reaches both of them within two periods.
-     */
     const wait = antiEntropy * (1 + antiEntropyJitter * (2 * this.parts.context.random.fraction() - 1));
     this.parts.context.timers.arm(this, now + Math.ceil(wait));
     const { dissemination } = this.node;

@@ -2,6 +2,10 @@
 //
 // `ParentChoice` selects the neighbors from which this node receives an origin's rumors. `Branch` adds the
 // subscriptions of the neighbors to which this node forwards those rumors.
+
+import type { Peer } from '../protocol/context.js';
+import type { Origin } from '../rumors/origin.js';
+
 /**
  * Selects the neighbors that send this node the rumors of one origin (X15 in docs/reference/protocol.md).
  *
@@ -11,18 +15,6 @@
  * A neighbor that appears to be faster than the parent gets a trial period. It is asked to send the next rumor too, and
  * becomes the parent only if its copy really arrives first. A neighbor therefore cannot disconnect this node from the
  * tree by lying about its speed.
- */
-
-import type { Peer } from '../protocol/context.js';
-import type { Origin } from '../rumors/origin.js';
-
-/**
- * Selects the neighbors that send this node the rumors of one origin (X15).
- *
- * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The tree entries of
- * the other neighbors show when those neighbors would have delivered a rumor. A neighbor that would have been faster is
- * put on trial: it also sends the next rumor, and becomes the parent only if its copy arrives first. A false claim
- * therefore cannot disconnect a node from the tree.
  */
 class ParentChoice {
   private parent: Peer | undefined = undefined;

@@ -379,8 +379,8 @@ function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): v
 }
 
 /**
- * A search ends if it finds no new match for this long, in milliseconds. The value exceeds the 5 s that a node takes to
- * expand a search to its maximum budget.
+ * A search ends if it finds no new match for this long, in milliseconds. The value exceeds the 4 s that a node takes to
+ * expand a search to its maximum budget with the default settings.
  */
 const SEARCH_IDLE_TIMEOUT_MS = 8_000;
 

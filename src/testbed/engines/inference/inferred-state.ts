@@ -125,14 +125,10 @@ export interface Arrival {
   /** Index of the sending node, -1 if the node published the rumor itself, or UNKNOWN_SENDER. */
   readonly from: number;
 }
+
 /**
  * Maximum number of arrivals to store per rumor. More than one is needed because a node may drop a rumor that arrives
  * out of order and accept a later copy.
- */
-
-/**
- * Maximum number of arrivals to store per rumor. A node may drop an out-of-order rumor, in which case a later arrival
- * counts.
  */
 const MAX_ARRIVALS_PER_RUMOR = 4;
 
