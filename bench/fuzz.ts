@@ -4,7 +4,6 @@
 // Each round first sends honest datagrams, which are the baseline for CPU cost. The round then sends a batch of each
 // hostile kind while a new node joins the network. Hostile datagrams come from unvalidated senders, which never
 // respond, and from validated senders, which answer address challenges.
-/** Number of datagrams in a full run, which is enough to fill the log and every other bounded data structure. */
 //
 // The run fails if traffic amplification, memory use, memory growth, CPU time per datagram or join time exceeds its
 // limit.
@@ -27,7 +26,7 @@ import {
 import { Worker } from './harness/process.js';
 import { openUdpSocket } from './harness/udp-socket.js';
 
-/** Number of datagrams that fills the log and every other bounded data structure. */
+/** Number of datagrams in a full run, which is enough to fill the log and every other bounded data structure. */
 const FULL_RUN_DATAGRAMS = 10_000_000;
 const DATAGRAMS = Number(process.argv[2] ?? FULL_RUN_DATAGRAMS);
 const SEED = Number(process.argv[3] ?? Date.now() % 2 ** 32);
