@@ -36,7 +36,7 @@ async function runPrograms() {
  * generator.
  */
 function checkSite() {
-  return check('documentation site', 'node', ['scripts/docs/site.mjs', '--check']);
+  return runCheck('documentation site', 'node', ['scripts/docs/site.mjs', '--check']);
 }
 
 async function runAll() {

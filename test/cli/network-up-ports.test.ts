@@ -41,7 +41,10 @@ async function startNetwork(preferred: typeof DEFAULT_PORTS, flags: Partial<UpFl
     stop.abort();
     await running;
   });
-  await Promise.race([running, expect.poll(() => io.stdout).toContain('http://')]);
+  const waitForUrl = async () => {
+    await expect.poll(() => io.stdout).toContain('http://');
+  };
+  await Promise.race([running, waitForUrl()]);
   return { stderr: io.stderr, apiPort: Number(/http:\/\/127\.0\.0\.1:(\d+)/.exec(io.stdout)?.[1]) };
 }
 
