@@ -94,8 +94,9 @@ the medians and, in parentheses, the difference from the emulated engine. A seed
 engine, but only emulated runs are deterministic. Every link has a delay of at least 20 ms, so processing time is small
 in comparison.
 
-**Time to full delivery** is the time from the first publication to the last delivery. This time and the packets per
-delivery must agree within 10%, and larger differences are shown in bold. The latency percentiles are informational,
+**Time to full delivery** is the time from the first publication to the last delivery. The study checks two
+metrics: time to full delivery and packets per delivery. For each metric, the result on a real-time engine must be
+within 10% of the emulated result, and larger differences are shown in bold. The latency percentiles are not checked,
 because ${values.runs} runs are too few to estimate them precisely.
 
 | file | | ${ENGINES.join(' | ')} |

@@ -188,7 +188,8 @@ This command reproduces the second row:
 peerster network run examples/networks/pull.yaml --runs 30 --set strategy.parameters.k=2 --set warmUp=14s --set 'assert=[]'
 \`\`\`
 
-The traffic does not depend on the cycle length. For k = 1, there are ${digits(shortRounds.traffic)} rumors per node with 70 ms cycles and
+Traffic does not depend on the cycle length (the time between pulls).
+For k = 1, there are ${digits(shortRounds.traffic)} rumors per node with 70 ms cycles and
 ${digits(pull[0].traffic)} with 1,000 ms cycles.
 `;
 }
@@ -214,7 +215,7 @@ contact node. The paper measures after 50 cycles.
 | hops to the last delivery | ${maxHops} | ${digits(HYPARVIEW.maxHops, 1)} (table 1) |
 ${missing.join('\n')}
 
-Distances are measured from one node by flooding a message over links with a delay of 1 ms.
+Hop counts from one node to all others are measured by flooding a message over links with a delay of 1 ms.
 `;
 }
 

@@ -32,7 +32,8 @@ export function formatPage(rows: readonly Row[], { nodes, seeds }: MeasurementCo
 # Rumor mongering compared with theory
 
 This experiment spreads one rumor in a complete graph of ${nodes.toLocaleString('en-GB')} emulated nodes, with link delays of 10 to 100 ms and no
-packet loss. Anti-entropy and early Statuses are disabled. A node sends the rumor to a random peer. When the peer
+packet loss. Anti-entropy is disabled, as are the extra Status packets that a node sends
+when it stops spreading a rumor. A node sends the rumor to a random peer. When the peer
 acknowledges it, the node continues with probability 1 − 1/k. The default, k = 2, is the fair coin of the EPFL course.
 
 This is the *blind, coin* variant in Demers et al. 1987, "Epidemic algorithms for replicated database maintenance". The

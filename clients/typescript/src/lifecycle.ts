@@ -19,7 +19,7 @@ export interface NodeIdentity {
   gossipAddress?: string | undefined;
 }
 
-/** The implementation behind the `Node` methods of the same names. */
+/** Operations that control whether a node is running. The `Node` methods with the same names delegate to them. */
 export interface NodeLifecycle {
   kill(options: CallOptions): Promise<unknown>;
   /** Returns the node's gossip address after the restart. */

@@ -43,7 +43,7 @@ interface NodeEntry extends NodeIdentity {
 }
 
 /**
- * A client of a network of nodes, which run in virtual time, on real sockets or as separate processes.
+ * A client for controlling a network whose nodes run in virtual time, on real sockets or as separate processes.
  *
  * Get a `Network` from {@link Network.create}, from `startNetwork` in `peerster/testing`, or from
  * `createEmbeddedNetwork` in `peerster`. Methods reject with `PeersterError`; methods that take nodes fail with
@@ -82,7 +82,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
-   * Returns a client of an existing network. The connection opens on the first call. Call {@link Network.refresh}
+   * Returns a client for an existing network. The connection opens on the first call. Call {@link Network.refresh}
    * before you use `nodes` or `size`, or use {@link Network.open} instead.
    *
    * @param address - `host:port` of the network server.
@@ -213,7 +213,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 
   /**
    * Watches all nodes in one stream. Each message is yielded once for each node that accepts it, with `message.node`
-   * set. A message's `resumeToken` resumes the watch at all nodes. See `Node.watch`.
+   * set. Pass a message's `resumeToken` to a new watch to continue the combined stream after it. See `Node.watch`.
    */
   watch(options: WatchOptions = {}): AsyncGenerator<NodeMessage, void> {
     return this.node('*').watch(options);

@@ -48,7 +48,7 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_PAGE_SIZE = 1_000;
 
 /**
- * A client of one gossip node, which is either a standalone process or part of a network.
+ * A client for a single gossip node. The node can be a standalone process or part of a network.
  *
  * Get a `Node` from {@link Node.connect}, from `Network.node`, or from `startNode` in `peerster/testing`. Methods
  * reject with `PeersterError`. Times are in milliseconds. In an emulated network they are virtual, and time advances
@@ -71,7 +71,7 @@ export class Node implements AsyncDisposable {
   ) {}
 
   /**
-   * Returns a client of a running node. The connection opens on the first call, which also reports connection errors.
+   * Returns a client for a running node. The connection opens on the first call, which also reports connection errors.
    *
    * @param address - `host:port` of the node's UIPort, or of a network server if `options.node` is set.
    * @param options - Credentials, and the name of the node on a network server.
@@ -234,7 +234,7 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Adds a configured peer. If the peer was already discovered, it becomes a configured peer.
+   * Adds a peer. If the node already discovered this peer from incoming packets, the peer is marked as configured.
    *
    * @param peer - A node, or its gossip address as `host:port`.
    * @returns The peer's entry in the peer list.

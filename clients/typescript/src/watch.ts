@@ -278,13 +278,13 @@ export class Subscription implements AsyncIterableIterator<NodeMessage> {
  * cannot be recognized and always count as new.
  */
 export class Deduplicator {
-  /** Highest ID seen, by `keyOf`. */
+  /** Highest rumor ID seen in each ID sequence. The keys come from `keyOf`. */
   private readonly highestIds = new Map<string, number>();
   /** Snapshot of `highestIds` from the start of the current log. */
   private earlierIds = new Map<string, number>();
   /** Epoch of each origin when the watch started. Rumors of earlier epochs are not new. */
   private readonly initialEpochs = new Map<string, number>();
-  /** First rumor seen, by `keyOf`. */
+  /** First rumor seen in each ID sequence. The keys come from `keyOf`. */
   private readonly firstRumors = new Map<string, NodeMessage>();
 
   /** Records that the node has started a new log. */
