@@ -17,7 +17,7 @@ test('AwaitRumors returns immediately if the node already has the rumors', async
   expect(await client.awaitRumors({})).toEqual({ versionVector: [] });
 });
 
-test('AwaitRumors returns only after the node has every rumor in the version vector', async () => {
+test('AwaitRumors returns only after the node has every rumor in the requested version vector', async () => {
   const { client, control } = await startTestServer();
   let returned = false;
   const call = client.awaitRumors({

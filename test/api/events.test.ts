@@ -130,7 +130,7 @@ test('WatchEvents reports the number of events that a slow client missed', async
   expect(items.at(-1)?.value).toBe(1_500n - 1_024n);
 });
 
-test('a full WatchQueue keeps the oldest events and counts the dropped ones', () => {
+test('a full WatchQueue keeps the oldest events and counts the dropped events', () => {
   const queue = new WatchQueue(2);
   for (let i = 0; i < 5; i++) queue.push({ kind: 'in-sync', with: peer }, i);
   expect(queue.take()).toMatchObject({ events: [{ at: 0 }, { at: 1 }], missed: 3 });

@@ -60,7 +60,7 @@ async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
 const resultOf = (responses: readonly DownloadFileResponse[]) => responses.at(-1)?.event;
 
 describe('file RPCs', () => {
-  test('a node serves a downloaded file even after the saved copy and the original source are gone', async () => {
+  test('a node still serves a downloaded file after the saved copy is deleted and the source node is gone', async () => {
     const [ann, bob] = await startPair();
     const bytes = seededBytes(2 * MiB + 1);
     put('film', bytes);
@@ -149,7 +149,7 @@ describe('file RPCs', () => {
     expect(await callError(all(client.readFile({ metahash })))).toMatchObject({ code: Status.NOT_FOUND });
   });
 
-  test('a download continues after its call ends, can be joined by another call, and stops on CancelDownload', async () => {
+  test('a download outlives its DownloadFile call, can be followed by another call, and stops on CancelDownload', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 3_600_000 });
     const request = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
     for await (const { event } of client.downloadFile(request)) if (event?.$case === 'started') break;

@@ -90,7 +90,7 @@ test('ListMessages with newest_first lists the log in reverse without gaps or du
   expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${24 - i}`));
 });
 
-test('a message that arrives during a newest_first listing is reachable only through the resume token', async () => {
+test('a message that arrives during a newest_first listing is omitted from the pages but can be fetched with the resume token', async () => {
   const control = createFilledControl(5);
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken, resumeToken } = await client.listMessages({ pageSize: 3, newestFirst: true });
@@ -194,7 +194,7 @@ test('ListMessages fails with OUT_OF_RANGE and reports the oldest offset if the 
   });
 });
 
-test('ListMessages fails with OUT_OF_RANGE for a page token from an earlier incarnation', async () => {
+test('ListMessages fails with OUT_OF_RANGE for a page token that was issued before the node lost its log', async () => {
   const { client: before } = await startTestServer(createFilledControl(5));
   const { nextPageToken: pageToken } = await before.listMessages({ pageSize: 2 });
   const { client: after } = await startTestServer(createFilledControl(5, { incarnation: 'second-run' }));
@@ -204,7 +204,7 @@ test('ListMessages fails with OUT_OF_RANGE for a page token from an earlier inca
   });
 });
 
-test('ListMessages accepts the resume token of a message in either direction and with any filter', async () => {
+test("ListMessages can continue from a message's resume token in either direction and with any filter", async () => {
   const { client, control } = await startTestServer(createFilledControl(3));
   const { resumeToken: pageToken } = await client.sendMessage({ text: 'mine' });
   control.accept('bob', 'last');

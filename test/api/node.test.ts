@@ -95,7 +95,7 @@ test('SendMessage waits until the node can assign rumor IDs', async () => {
   expect(new Set((await Promise.all(answers)).map(({ id }) => id))).toEqual(new Set([1, 2]));
 });
 
-test('a retry with the same request ID returns the first response without publishing again', async () => {
+test('a SendMessage retry with the same request ID returns the first response without publishing again', async () => {
   const { client, control } = await startTestServer();
   const first = await client.sendMessage({ text: 'once', requestId: 'r1' });
   expect(await client.sendMessage({ text: 'once', requestId: 'r1' })).toEqual(first);
@@ -103,7 +103,7 @@ test('a retry with the same request ID returns the first response without publis
   expect(await client.sendMessage({ text: 'once', requestId: 'r2' })).toMatchObject({ id: 2 });
 });
 
-test('a retry of a pending request succeeds even if the first call is canceled', async () => {
+test('a retry of a pending SendMessage request succeeds even if the first call is canceled', async () => {
   const { client, control } = await startTestServer(new FakeControl({ settled: false }));
   const caller = new AbortController();
   const first = client.sendMessage({ text: 'once', requestId: 'r' }, { signal: caller.signal });

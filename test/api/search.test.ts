@@ -55,7 +55,7 @@ test('SearchFiles streams the search ID, each match and the reason why the searc
   expect(await stream.rest()).toEqual([match('cid', 1, 2), ended(SearchEndReason.SEARCH_END_REASON_FOUND, 2)]);
 });
 
-test('a search continues after its call ends, and a later call receives all of its matches', async () => {
+test('a file search continues after its SearchFiles call ends, and a later call receives all of the matches', async () => {
   const ann = await start();
   const caller = new AbortController();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }, { signal: caller.signal }));
@@ -72,7 +72,7 @@ test('a search continues after its call ends, and a later call receives all of i
   ]);
 });
 
-test('a search that exhausts its budget ends with the reason EXHAUSTED', async () => {
+test('a file search that exhausts its budget ends with the reason EXHAUSTED', async () => {
   const ann = await start();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'], budget: 3n }));
   await stream.next();
@@ -125,7 +125,7 @@ test.each([
   expect(await callError(stepReader(ann.client.searchFiles(request)).next())).toMatchObject({ reason });
 });
 
-test('SearchFiles fails with INVALID_STATE in simple mode', async () => {
+test('SearchFiles fails with INVALID_STATE if the node runs in simple broadcast mode', async () => {
   const ann = await start({ strategy: 'simple' });
   expect(await callError(stepReader(ann.client.searchFiles({ keywords: ['f'] })).next())).toMatchObject({
     code: Status.FAILED_PRECONDITION,

@@ -69,7 +69,7 @@ test('the server binds to the wildcard address with -insecure', async () => {
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test('serveNode explains that the port is in use', async () => {
+test('serveNode fails with a clear error if the port is in use', async () => {
   const other = createTcpServer();
   const port = await new Promise<number>((resolve) =>
     other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port)),
@@ -82,7 +82,7 @@ test('serveNode explains that the port is in use', async () => {
   );
 });
 
-test('listen explains that the port is in use if another server takes it during startup', async () => {
+test('listen fails with a clear error if another server takes the port during startup', async () => {
   const other = createTcpServer();
   const { server } = await startTestServer();
   await server.close(); // Free the port.
@@ -97,7 +97,7 @@ test('listen explains that the port is in use if another server takes it during 
   other.close();
 });
 
-test('serveNode explains that the address is not assigned to this machine', async () => {
+test('serveNode fails with a clear error if the address is not assigned to this machine', async () => {
   const options = { host: '192.0.2.1', port: 0, version: '1', insecure: true };
   await expect(serveNode(new FakeControl(), options)).rejects.toMatchObject({
     code: 'INVALID_ADDRESS',
@@ -171,7 +171,7 @@ test('new calls to a closing node fail with UNAVAILABLE', async () => {
   });
 });
 
-test('a SendMessage call that is waiting for ID recovery fails when the node closes', async () => {
+test('a SendMessage call that is waiting for the node to learn its next rumor ID fails when the node closes', async () => {
   const control = new FakeControl({ settled: false });
   const { client } = await startTestServer(control);
   const call = callError(client.sendMessage({ text: 'x', requestId: 'r' }));

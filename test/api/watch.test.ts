@@ -119,7 +119,7 @@ test.each([
   ['an earlier incarnation', () => resumeTokenAt(['old'], 'zeroth-run')],
   ['beyond the end of a restored log', () => resumeTokenAt(['new', 'and lost'])],
   ['a log that has since diverged', () => resumeTokenAt(['lost'])],
-])('a resume token from %s restarts the watch at the beginning and sets log_reset', async (_what, next) => {
+])('a resume token from %s restarts the watch at the beginning of the log and sets log_reset', async (_what, next) => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'new');
   const watch = stepReader(client.watchRumors({ resumeToken: await next() }));
@@ -139,7 +139,7 @@ test('WatchRumors fails with OUT_OF_RANGE and reports the oldest offset if the r
   });
 });
 
-test('a watch fails with RESUME_TOKEN_EXPIRED when it falls behind the retained log', async () => {
+test('a watch fails with RESUME_TOKEN_EXPIRED if the log discards messages that the watcher has not yet received', async () => {
   const control = new FakeControl({ log: new MessageLog(2_000) });
   const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));

@@ -57,7 +57,7 @@ test('anti-entropy sends nothing without peers and starts sending once a peer is
   expect(new Set(contacted.map(({ to }) => to))).toEqual(new Set([peer(1)]));
 });
 
-describe('early Statuses', () => {
+describe('Status packets sent ahead of the anti-entropy schedule', () => {
   const [a, b, c, d] = peers(4) as [Peer, Peer, Peer, Peer];
 
   /**
@@ -89,8 +89,8 @@ describe('early Statuses', () => {
       .takeStatuses()
       .map(({ to }) => to);
 
-  describe('after mongering ends', () => {
-    test('each neighbor that may be missing the rumor receives one early Status', () => {
+  describe('after rumor mongering ends', () => {
+    test('each neighbor that may have missed a rumor receives one Status packet ahead of the anti-entropy schedule', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to);
@@ -98,7 +98,7 @@ describe('early Statuses', () => {
       expect(contacted(harness, 10_000)).toEqual([]);
     });
 
-    test('a neighbor that sends its version vector first receives no early Status', () => {
+    test('a node sends no extra Status packet after mongering to a neighbor that has already sent its version vector', () => {
       const harness = node();
       const to = endMongering(harness);
       const [one, other] = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
@@ -106,7 +106,7 @@ describe('early Statuses', () => {
       expect(contacted(harness, 1_000)).toEqual([other]);
     });
 
-    test('a neighbor that sent only a private message still receives an early Status', () => {
+    test('a node still sends an extra Status packet after mongering to a neighbor that sent only a private message', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
@@ -114,13 +114,16 @@ describe('early Statuses', () => {
       expect(new Set(contacted(harness, 1_000))).toEqual(new Set(others));
     });
 
-    test.each([{ earlyStatusDelay: 0 }, { antiEntropy: 0 }])('no early Status is sent with settings %o', (settings) => {
-      const harness = node(settings);
-      endMongering(harness);
-      expect(contacted(harness, 10_000)).toEqual([]);
-    });
+    test.each([{ earlyStatusDelay: 0 }, { antiEntropy: 0 }])(
+      'a node sends no extra Status packet after mongering when its settings are %o',
+      (settings) => {
+        const harness = node(settings);
+        endMongering(harness);
+        expect(contacted(harness, 10_000)).toEqual([]);
+      },
+    );
 
-    test('anti-entropy skips only the period in which an early Status was sent', () => {
+    test('anti-entropy skips only the period in which a Status packet was already sent ahead of schedule', () => {
       const harness = node({ antiEntropy: 1_000, antiEntropyJitter: 0 });
       harness.wait(10_000).clear();
       endMongering(harness);
@@ -129,7 +132,7 @@ describe('early Statuses', () => {
     });
   });
 
-  test('partial early Statuses for a large version vector do not suppress anti-entropy', () => {
+  test('anti-entropy still runs if the Status packets sent ahead of schedule cover only part of a large version vector', () => {
     const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, extensions: 1, ackDelay: 0 };
     const harness = new NodeHarness({ peers: [a, b, c, d], settings: { coin: 0, ...settings } });
     for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Capability.bundles));
@@ -151,7 +154,7 @@ describe('early Statuses', () => {
     expect(sent.filter(({ fingerprints }) => fingerprints !== undefined).length).toBeGreaterThanOrEqual(10);
   });
 
-  test('a burst of 1,000 rumors triggers only a few early Statuses', () => {
+  test('a burst of 1,000 rumors triggers only a few Status packets ahead of the anti-entropy schedule', () => {
     const harness = node();
     let statuses = 0;
     for (let id = 1; id <= 1_000; id++) {

@@ -31,7 +31,7 @@ describe('Log', () => {
     );
   });
 
-  test('the log finds private messages among rumors in both directions, even after eviction', () => {
+  test('the log can search forward and backward for private messages among rumors, even after evicting entries', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(fc.boolean(), { maxLength: 100 }), (capacity, kinds) => {
         const log = new MessageLog(capacity);
@@ -72,7 +72,7 @@ describe('Random', () => {
     expect(draw(7)).not.toEqual(draw(8));
   });
 
-  test('a forked generator depends on its label and does not advance the parent generator', () => {
+  test('a forked random generator is determined by its label and does not advance the parent generator', () => {
     const [one, other] = [new Random(7), new Random(7)];
     expect(one.fork('coin').next()).not.toBe(one.fork('peers').next());
     expect(one.next()).toBe(other.next());
@@ -105,7 +105,7 @@ describe('settings', () => {
     },
   );
 
-  test('settings() rejects an unknown name and mentions a valid one', () => {
+  test('settings() rejects an unknown setting name with an error that mentions a valid name', () => {
     expect(() => settings({ coyn: 1 })).toThrow(/unknown setting "coyn".*coin/);
     expect(() => settings({ toString: 1 })).toThrow(/unknown setting/);
   });
@@ -210,7 +210,7 @@ describe('version vector fingerprints', () => {
     );
   }
 
-  test('a fingerprint equals the sum of the entry hashes that the protocol specifies', () => {
+  test("a version vector's fingerprint equals the sum of its entries' hashes, as the protocol specifies", () => {
     const vector = { Ann: 2, Bob: 2 ** 32 - 1, Zoë: 300, '😀': 7 };
     const sums = new VectorFingerprinter({ sorted: originsOf(vector), version: 1 });
     for (const salt of [0, 1, 2 ** 32 - 1]) {
@@ -223,7 +223,7 @@ describe('version vector fingerprints', () => {
     }
   });
 
-  test('an origin without rumors does not affect the fingerprint', () => {
+  test('an origin without rumors does not affect the fingerprint of a version vector', () => {
     const [known, met] = [originsOf({ Ann: 2 }), originsOf({ Ann: 2, Bob: 1 })].map(
       (sorted) => new VectorFingerprinter({ sorted, version: 1 }),
     );
@@ -231,7 +231,7 @@ describe('version vector fingerprints', () => {
     expect(whole(met)).toBe(whole(known));
   });
 
-  test('a range with reversed bounds has the fingerprint of an empty range', () => {
+  test('a range of origin names with reversed bounds has the same fingerprint as an empty range', () => {
     const sums = new VectorFingerprinter({ sorted: originsOf({ Ann: 2, Bob: 2, Zoë: 2 }), version: 1 });
     expect(sums.fingerprint(sums.find('Zoë', 'Ann'), 1)).toBe(0);
   });

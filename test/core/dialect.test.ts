@@ -9,7 +9,7 @@ const [a, b] = [peer(1), peer(2)];
 const reference = (...entries: readonly (string | number)[]) => ({ ...vector(...entries), route: '' });
 
 describe('the reference dialect', () => {
-  test('a peer is treated as a reference node if its last Status has a route field, even an empty one', () => {
+  test('a peer is identified as the reference implementation if its last Status packet has a route field, even an empty one', () => {
     const node = new NodeHarness().receive(a, reference());
     expect(node.node.peerDialect(a)).toBe('reference');
     expect(node.receive(a, vector()).node.peerDialect(a)).toBe('course');
@@ -19,7 +19,7 @@ describe('the reference dialect', () => {
   test.each([
     ['omits trailing route rumors', ['x', '', ''], 1],
     ['counts a route rumor that precedes a message', ['', 'x'], 2],
-  ])('a Status for a reference node %s', (_what, texts, lastText) => {
+  ])('a Status packet sent to the reference implementation %s', (_what, texts, lastText) => {
     const node = new NodeHarness()
       .receive(a, reference())
       .receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
@@ -27,14 +27,14 @@ describe('the reference dialect', () => {
     expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
   });
 
-  test('a reference node that is missing only trailing route rumors counts as in sync', () => {
+  test('a peer running the reference implementation is considered in sync if it lacks only the latest route rumors', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''));
     node.clear();
     expect(node.receive(a, reference('Ann', 2)).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toHaveLength(1);
   });
 
-  test("a message that reuses the ID of a reference node's route rumor is forwarded", () => {
+  test('a node forwards a message that reuses the ID of a route rumor from the reference implementation', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } })
       .receive(a, reference())
       .receive(a, rumor('Ann', 1, ''));
@@ -43,10 +43,10 @@ describe('the reference dialect', () => {
   });
 });
 
-describe('route rumors from a reference node', () => {
+describe('route rumors from the reference implementation', () => {
   const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, reference());
 
-  test("a reference node's route rumor is acknowledged but neither stored nor forwarded", () => {
+  test('a route rumor from the reference implementation is acknowledged but neither stored nor forwarded', () => {
     const node = withReferencePeer().receive(a, rumor('Ann', 1, ''));
     expect(node.takeSent().map(({ packet, to }) => [packet.kind, to])).toEqual([['status', a]]);
     expect(node.node.nextId('Ann')).toBe(1);
@@ -69,17 +69,17 @@ describe('route rumors from a reference node', () => {
   });
 });
 
-describe('a Status with a non-empty route field', () => {
+describe('a Status packet with a non-empty route field', () => {
   const acknowledgment = status([], undefined, 0, 'Ann');
 
-  test('a Status that has a route field is not treated as a version vector', () => {
+  test('a Status packet with a non-empty route field is not treated as a version vector', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
     node.clear();
     expect(node.receive(a, acknowledgment).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
 
-  test("a Status that names an origin in its route field acknowledges that origin's route rumor", () => {
+  test("a Status packet that names an origin in its route field acknowledges that origin's route rumor", () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, rumor('Ann', 1, ''));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
     expect(coinsOf(node.clear().receive(a, acknowledgment))).toEqual(['Ann 1']);

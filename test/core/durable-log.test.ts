@@ -38,7 +38,7 @@ test('a received message becomes visible to readers only after it is durable', (
   expect(node.log).toEqual(['Ann 1 x']);
 });
 
-test('a node with a full disk rejects publishing and accepts new rumors only until its write backlog is full', () => {
+test('a node with a full disk refuses to publish, and accepts rumors from peers only until its write backlog is full', () => {
   const log = new FakeDurableLog();
   const node = open(log).receive(a, rumor('Ann', 1, 'x'));
   log.full = FULL;
@@ -65,7 +65,7 @@ test('a private message is sent only after it is durable', () => {
   expect(node.takePackets('private')).toHaveLength(1);
 });
 
-test('a restarted node continues with its previous log positions and IDs', () => {
+test('a restarted node continues its log positions and rumor IDs where it left off', () => {
   const log = new FakeDurableLog();
   open(log)
     .publish('one')
@@ -101,7 +101,7 @@ test('a restarted node restores its routes and treats its restored peers as vali
   ]);
 });
 
-test('a restarted node waits for a Status and then continues from the highest ID that its peers have seen', () => {
+test('a restarted node waits for a Status packet and then continues from the highest rumor ID that its peers have seen', () => {
   const log = new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'old')] });
   const node = open(log, { idRecoveryTimeout: 200 });
   expect(node.node.isSettled).toBe(false);
@@ -131,7 +131,7 @@ describe('a node whose log is missing some of its own published messages', () =>
     expect(node.log).toEqual(['Me 1 old', 'Me 2 lost', 'Me 3 too', 'Me 4 new']);
   });
 
-  test('a node stops waiting for lost messages after 5 s', () => {
+  test('a node waits at most 5 s for its peers to return the messages that are missing from its log', () => {
     const node = open(log(), { idRecoveryTimeout: 200 }).receive(a, vector('Me', 2)).wait(4_900);
     expect(node.node.isSettled).toBe(false);
     node.wait(100).publish('new');
@@ -139,12 +139,12 @@ describe('a node whose log is missing some of its own published messages', () =>
   });
 });
 
-test('a node that may have lost data waits 5 s for its peers before it assigns IDs', () => {
+test('a node that may have lost data waits 5 s for its peers before it assigns rumor IDs', () => {
   const node = open(new FakeDurableLog({ mayHaveLostData: true }), { idRecoveryTimeout: 200 }).wait(4_900);
   expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
 });
 
-test("a collision with one of the node's own IDs is reported to the persistent log", () => {
+test("a node notifies its persistent log when a received rumor collides with one of the node's own rumor IDs", () => {
   const log = new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'mine')] });
   open(log).receive(a, rumor('Me', 1, 'other'));
   expect(log.conflicts).toBe(1);
@@ -170,19 +170,19 @@ describe('restored logs', () => {
       .takeRumors()
       .map((sent) => `${sent.rumor.id} ${sent.rumor.text}`);
 
-  test('a node serves both restored and newly received messages', () => {
+  test('a node serves both the messages restored from disk and newly received messages', () => {
     const node = open(entry(1), entry(2)).receive(a, rumor('Ann', 3, 'new'));
     expect(sentTo(node, 1)).toEqual(['1 text 1', '2 text 2', '3 new']);
     expect(sentTo(open(entry(1), entry(2)), 2)).toEqual(['2 text 2']);
   });
 
-  test('a message can replace a route rumor from a previous run', () => {
+  test('a message can replace a route rumor with the same ID that was stored before a restart', () => {
     const node = open(entry(1), entry(4)).receive(a, rumor('Ann', 2, 'late'));
     expect(node.node.log.at(2)).toMatchObject({ id: 2, text: 'late' });
     expect(sentTo(node, 1)).toEqual(['1 text 1', '2 late', '3 ', '4 text 4']);
   });
 
-  test('restored messages are served in ID order even if they were logged out of order', () => {
+  test('messages restored from disk are served in ID order even if they were logged out of order', () => {
     expect(sentTo(open(entry(1), entry(4), entry(2)), 1)).toEqual(['1 text 1', '2 text 2', '3 ', '4 text 4']);
   });
 
@@ -191,7 +191,7 @@ describe('restored logs', () => {
     expect(node.takeEvents('collision')).toMatchObject([{ rumor: { id: 2, text: 'other' } }]);
   });
 
-  test('restored entries are evicted first, in log order', () => {
+  test('log entries restored from disk are evicted before newer entries, in log order', () => {
     const evicted: number[] = [];
     const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => evicted.push(id) });
     log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
@@ -239,7 +239,7 @@ describe('DurabilityGate', () => {
 
   const ENTRY = rumorEntry('Me', 1, 'x');
 
-  test("only packets that reveal the node's own IDs or messages wait for the log to sync", () => {
+  test("DurabilityGate delays a packet until the log is synced only if the packet reveals the node's own rumor IDs or messages", () => {
     const log = new FakeDurableLog();
     const { gate, sent } = openGate(log);
     gate.append(ENTRY, undefined);
@@ -249,7 +249,7 @@ describe('DurabilityGate', () => {
     expect(sent).toEqual([...OTHERS, ...OWN]);
   });
 
-  test('while the disk is full, Statuses omit unsynced IDs and other affected packets are dropped', () => {
+  test('while the disk is full, Status packets omit unsynced rumor IDs and other packets that would reveal them are dropped', () => {
     const log = new FakeDurableLog();
     const { gate, sent } = openGate(log);
     gate.append({ ...ENTRY, id: 4 }, undefined);
@@ -260,7 +260,7 @@ describe('DurabilityGate', () => {
     expect(sent).toHaveLength(2);
   });
 
-  test('a delayed packet waits only for the messages that were appended before it', () => {
+  test('DurabilityGate delays a packet only until the messages logged before that packet are synced', () => {
     const saves: (() => void)[] = [];
     const log = {
       persistedEnd: 0,

@@ -26,14 +26,14 @@ function nodeWithRumors(settings = {}): NodeHarness {
 }
 
 describe('capabilities', () => {
-  test("a Status announces the node's capabilities unless extensions are disabled", () => {
+  test("a Status packet announces the node's capabilities unless extensions are disabled", () => {
     const announced = (extensions: number) =>
       new NodeHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;
     expect(announced(1)?.capabilities).toBe(Capability.bundles);
     expect(announced(0)?.capabilities).toBe(0);
   });
 
-  test("a node takes a peer's capabilities from its last Status and ignores them if extensions are disabled", () => {
+  test("a node takes a peer's capabilities from its last Status packet and ignores them if extensions are disabled", () => {
     const node = nodeWithRumors().receive(a, extendedStatus(undefined));
     expect(node.node.peerHasCapability(a, Capability.bundles)).toBe(true);
     expect(node.receive(a, vector()).node.peerHasCapability(a, Capability.bundles)).toBe(false);
@@ -45,26 +45,26 @@ describe('capabilities', () => {
   });
 });
 
-describe('partial Statuses', () => {
+describe('Status packets with a partial version vector', () => {
   const rumorsSentFor = (scope: StatusScope, ...entries: readonly (string | number)[]) =>
     nodeWithRumors()
       .receive(a, extendedStatus(scope, ...entries))
       .takeRumors()
       .map((one) => formatRumor(one.rumor));
 
-  test('a Status that covers only its listed origins does not trigger repairs for other origins', () => {
+  test('a Status packet that covers only the origins it lists does not cause rumors from other origins to be sent', () => {
     expect(rumorsSentFor(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
     expect(rumorsSentFor(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
   });
 
-  test('a Status that covers a range of names triggers repairs only for origins in that range', () => {
+  test('a Status packet that covers a range of origin names causes only rumors from that range to be sent', () => {
     expect(rumorsSentFor({ kind: 'range', after: 'Ann', upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
     expect(rumorsSentFor({ kind: 'range', after: '', upTo: 'Ann' })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
     expect(rumorsSentFor({ kind: 'range', after: 'Bob', upTo: undefined })).toEqual([]);
   });
 });
 
-describe('peers that support bundles', () => {
+describe('peers that accept several packets bundled in one datagram', () => {
   test('an acknowledgment contains the full version vector if the vector is small', () => {
     const node = nodeWithRumors()
       .receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2))
@@ -76,7 +76,7 @@ describe('peers that support bundles', () => {
     });
   });
 
-  test('an acknowledgment under load lists only the affected origins', () => {
+  test('a node under heavy load lists only the origins of the received rumors in its acknowledgment', () => {
     const node = nodeWithRumors().receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2));
     node.receive(b, ...Array.from({ length: 100 }, (_, at) => rumor('Kim', at + 1, 'x'))).takeSent();
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
@@ -95,7 +95,7 @@ describe('peers that support bundles', () => {
     expect(named).not.toContain(origin(150));
   });
 
-  test('an acknowledgment under load is delayed so that one Status covers several rumors', () => {
+  test('a node under heavy load delays its acknowledgment so that one Status packet covers several rumors', () => {
     const burst = Array.from({ length: 100 }, (_, at) => rumor('Bea', at + 1, 'x'));
     const node = nodeWithRumors({ ackDelay: 2 }).receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2));
     const answersIn = (ms: number) => node.wait(ms).takeStatuses();
@@ -111,7 +111,7 @@ describe('peers that support bundles', () => {
     expect(answersIn(1)).toMatchObject([{ status: { want: vector('Zoe', 4).want } }]);
   });
 
-  test('a peer that supports bundles gets a larger send window', () => {
+  test('a node uses a larger send window for a peer that supports packet bundling', () => {
     const many = Array.from({ length: 100 }, (_, at) => rumor('Zoe', at + 1, 'x'));
     const node = nodeWithRumors()
       .receive(b, ...many)
@@ -119,7 +119,7 @@ describe('peers that support bundles', () => {
     expect(node.receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2)).takeRumors()).toHaveLength(100);
   });
 
-  test('a peer without extensions is acknowledged with the full version vector', () => {
+  test('a node includes its full version vector in acknowledgments to a peer without protocol extensions', () => {
     const [answer] = nodeWithRumors()
       .receive(a, rumor('Zoe', 1, 'v'))
       .takeStatuses();
@@ -168,7 +168,7 @@ describe('oversized version vectors', () => {
     expect([...listed].toSorted()).toEqual(NAMES);
   });
 
-  test('an oversized version vector is truncated for a peer that does not support partial vectors', () => {
+  test('an oversized version vector is truncated for a peer that does not support partial version vectors', () => {
     const node = nodeWithLargeVector();
     node.node.removePeer(a);
     const statuses = nextStatuses(node);

@@ -9,7 +9,7 @@ describe('formatBytes', () => {
     [1_024, '1.0 KiB'],
     [1.5 * 1_024 ** 2, '1.5 MiB'],
     [5_000 * 1_024 ** 4, '5000.0 TiB'],
-  ])('formats %d bytes as %s', (bytes, text) => {
+  ])('formatBytes formats %d bytes as %s', (bytes, text) => {
     expect(formatBytes(bytes)).toBe(text);
   });
 });

@@ -18,7 +18,7 @@ function nodeWithRumors(count: number, settings = {}): NodeHarness {
 const ids = (node: NodeHarness) => node.takeRumors().map((one) => one.rumor.id);
 
 describe('sending under load', () => {
-  test('a node answers a Status with as many missing rumors as the send window allows', () => {
+  test('a node answers a Status packet with as many missing rumors as the send window allows', () => {
     expect(ids(nodeWithRumors(20).receive(a, vector('Ann', 1)))).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
   });
 
@@ -30,7 +30,7 @@ describe('sending under load', () => {
       return node.clear();
     }
 
-    test('a small Status is compared with only a sample of the origins, and later Statuses cover the rest', () => {
+    test('a node with many origins checks only a sample of them against a small Status packet, and checks the rest later', () => {
       const node = nodeWithManyOrigins({ amplificationLimit: 3 });
       expect(countCalls('sendableEnd', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
       const received = new Set<string>();
@@ -41,38 +41,38 @@ describe('sending under load', () => {
       expect(received.size).toBe(1_200);
     });
 
-    test("a Status with a reversed range does not replenish the sender's comparison budget", () => {
+    test('a peer cannot make a node compare more origins by sending a Status packet with a reversed name range', () => {
       const node = nodeWithManyOrigins().receive(a, vector());
       const reversed = status([], { kind: 'range', after: 'z', upTo: 'a' });
       expect(countCalls('sendableEnd', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
     });
 
-    test("a node stops scanning a lagging peer's origins when the send window is full", () => {
+    test('a node stops looking for rumors that a lagging peer is missing when the send window is full', () => {
       const node = nodeWithManyOrigins();
       expect(countCalls('skipImplied', () => node.receive(a, vector()))).toBeLessThan(200);
     });
   });
 
-  test('the send window slides forward as Statuses acknowledge rumors', () => {
+  test('the send window slides forward as Status packets acknowledge rumors', () => {
     const node = nodeWithRumors(20).receive(a, vector('Ann', 1)).clear();
     expect(ids(node.receive(a, vector('Ann', 4)))).toEqual([9, 10, 11]);
     expect(ids(node.receive(a, vector('Ann', 9)))).toEqual([12, 13, 14, 15, 16]);
   });
 
-  test('rumors that fill an earlier gap are sent even if the send window is full', () => {
+  test("a node sends rumors that fill an earlier gap in a peer's sequence even if the send window is full", () => {
     const node = nodeWithRumors(20).receive(a, vector('Ann', 21));
     for (let id = 21; id <= 28; id++) node.receive(b, rumor('Ann', id, 'x'));
     expect(ids(node)).toEqual([21, 22, 23, 24, 25, 26, 27, 28]);
     expect(ids(node.receive(a, vector('Ann', 5)))).toEqual([5, 6, 7, 8, 9, 10, 11, 12]);
   });
 
-  test('duplicate Statuses do not cause rumors in flight to be resent', () => {
+  test('duplicate Status packets do not cause rumors in flight to be resent', () => {
     const node = nodeWithRumors(20).receive(a, vector('Ann', 1)).clear();
     for (let i = 0; i < 20; i++) node.receive(a, vector('Ann', 1));
     expect(ids(node)).toEqual([]);
   });
 
-  test('a mongered rumor counts as in flight and is not resent in reply to a Status', () => {
+  test('a rumor sent by rumor mongering counts as in flight and is not resent in reply to a Status packet', () => {
     const node = new NodeHarness({ peers: [a] }).publish('x').clear();
     expect(node.receive(a, vector()).takeRumors()).toEqual([]);
   });
@@ -84,13 +84,13 @@ describe('sending under load', () => {
     expect(new Set(ids(node.wait(200)))).toContain(2);
   });
 
-  test('a node backs off from an unresponsive peer and resumes when the peer sends a Status', () => {
+  test('a node backs off from an unresponsive peer and resumes when the peer sends a Status packet', () => {
     const node = nodeWithRumors(100).receive(a, vector('Ann', 1)).clear();
     expect(node.wait(60_000).takeRumors().length).toBeLessThan(30);
     expect(ids(node.receive(a, vector('Ann', 1)))).toContain(1);
   });
 
-  test('a node backs off from a peer that becomes unresponsive during catch-up', () => {
+  test('a node backs off from a peer that becomes unresponsive while catching up on missed rumors', () => {
     const node = nodeWithRumors(2_000, { catchUpRate: 100 });
     node.wait(60_000).receive(a, vector('Ann', 1));
     node.takeSent();
@@ -112,7 +112,7 @@ describe('sending under load', () => {
     expect(received).toBe(500);
   });
 
-  test("a burst of published rumors is limited to the peer's send window", () => {
+  test("a node sends only as many rumors from a burst as the peer's send window allows", () => {
     const node = new NodeHarness({ peers: [a] });
     node.publish(...Array.from({ length: 1_000 }, () => 'x'));
     expect(node.takeRumors().map((one) => formatRumor(one.rumor))).toEqual(
@@ -131,7 +131,7 @@ describe('sending under load', () => {
     expect(got).toEqual(Array.from({ length: 1_000 }, (_, at) => at + 1));
   });
 
-  test('a returning peer receives its missing rumors at catchUpRate', () => {
+  test('a peer that comes back online receives its missing rumors at the rate set by catchUpRate', () => {
     const node = nodeWithRumors(2_000, { catchUpRate: 100 });
     node.wait(60_000).receive(a, vector('Ann', 1));
     let received = 0;

@@ -83,7 +83,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
       };
     };
 
-    test('a restored node and its neighbors recover the lost messages from a peer that starts later', () => {
+    test('a node restored from an old backup, and its neighbors, recover the missing messages from a peer that starts later', () => {
       const { network, restored, third, startHolder } = start();
       network.run(60);
       startHolder();
@@ -91,7 +91,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
       for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
     });
 
-    test('a restored node can publish new messages before it has recovered the lost ones', () => {
+    test('a node restored from an old backup can publish new messages before it has recovered the missing messages', () => {
       const { network, restored, third, startHolder } = start();
       network.run(10);
       restored.publish('new');
@@ -112,7 +112,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
   const ALL = [1, 2, 3, 4, 5, 6];
   const LINES = ALL.map((id) => `${id} text ${id}`);
 
-  test('a node keeps requesting lost messages and does not send route rumors in their place', () => {
+  test('a node keeps requesting the messages lost from its log and does not send route rumors in their place', () => {
     const network = new Network(settings);
     const node = network.start(ann, new FakeDurableLog({ entries: texts(1, 2, 5, 6), losses: 'all' }));
     const third = network.start(cid);
@@ -132,7 +132,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     expect(textsOf(node, 'Bob')).toEqual(LINES);
   });
 
-  test('early Statuses do not suppress the requests for lost messages', () => {
+  test('Status packets sent ahead of the anti-entropy schedule do not stop a node from requesting its lost messages', () => {
     const peers = [ann, bob, cid, elsewhere];
     const storage = new FakeDurableLog({ entries: texts(1, 2, 5, 6), losses: 'all' });
     const node = new NodeHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });
@@ -163,7 +163,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
   });
 });
 
-test('a recovered message stays stored when the next rumor is appended, unlike a signed route rumor', () => {
+test("a lost message that was recovered from a peer is not discarded when the origin's next rumor is appended", () => {
   const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
   origin.append(rumor('Me', 1, '', raw));
   origin.skipRouteRumors(3);

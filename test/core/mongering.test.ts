@@ -61,7 +61,7 @@ describe('sending acknowledgments', () => {
       [rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Bob', 1, 'z')],
       vector('Ann', 3, 'Bob', 2),
     ],
-  ])('a node acknowledges %s with one Status that contains its version vector', (_what, packets, expected) => {
+  ])('a node acknowledges %s with one Status packet that contains its version vector', (_what, packets, expected) => {
     const statuses = new NodeHarness({ peers: [a, b] }).receive(a, ...packets).takeStatuses();
     expect(statuses.map(({ to }) => to)).toEqual([a]);
     expect(statuses[0]?.status.want).toEqual(expected.want);
@@ -82,28 +82,28 @@ describe('receiving acknowledgments', () => {
     return node.clear();
   }
 
-  test('a Status causes one coin flip for each rumor in flight that it acknowledges', () => {
+  test('a node flips the mongering coin once for each in-flight rumor that a Status packet acknowledges', () => {
     const node = inFlight(3).receive(a, vector('Me', 3));
     expect(coinsOf(node)).toEqual(['Me 1', 'Me 2']);
     expect(coinsOf(node.receive(a, vector('Me', 4)))).toEqual(['Me 3']);
   });
 
-  test('a duplicate Status does not cause a second coin flip', () => {
+  test('a node does not flip the mongering coin again for a duplicate Status packet', () => {
     const node = inFlight(1).receive(a, vector('Me', 2));
     node.takeEvents();
     expect(node.receive(a, vector('Me', 2)).takeEvents('coin')).toEqual([]);
   });
 
-  test('a Status from another peer or about another origin acknowledges nothing', () => {
+  test('a Status packet from a different peer or about a different origin does not acknowledge an in-flight rumor', () => {
     const node = inFlight(1);
     expect(node.receive(b, vector('Me', 2)).receive(a, vector('Ann', 9)).takeEvents('coin')).toEqual([]);
   });
 
-  test('a Status that does not cover the rumor causes no coin flip', () => {
+  test('a node does not flip the mongering coin for a Status packet that does not acknowledge the rumor', () => {
     expect(inFlight(1).receive(a, vector('Me', 1)).takeEvents('coin')).toEqual([]);
   });
 
-  test('an unacknowledged rumor causes exactly one coin flip when ackTimeout expires', () => {
+  test('a node flips the mongering coin exactly once if a rumor is still unacknowledged after ackTimeout', () => {
     const node = inFlight(2).wait(999);
     expect(coinsOf(node)).toEqual([]);
     expect(coinsOf(node.wait(1))).toEqual(['Me 1', 'Me 2']);
@@ -117,8 +117,8 @@ describe('receiving acknowledgments', () => {
   });
 });
 
-describe('the coin flip', () => {
-  test('when the coin lands on heads, the rumor is sent to a peer other than the one that acknowledged it', () => {
+describe('the coin flip that decides whether rumor mongering continues', () => {
+  test('when the mongering coin lands on heads, the rumor is sent to a peer other than the peer that acknowledged it', () => {
     const reached = new Set<Peer>();
     for (const seed of SEEDS) {
       const node = new NodeHarness({ peers: [a, b, c], seed, settings: { coin: 1 } }).publish('x');
@@ -132,13 +132,13 @@ describe('the coin flip', () => {
     expect(reached.size).toBe(3);
   });
 
-  test('when the coin lands on heads, the rumor may be sent back to its original sender', () => {
+  test('when the mongering coin lands on heads, the rumor may be sent back to its original sender', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 1 } }).receive(a, rumor('Ann', 1, 'x'));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 2']);
     expect(rumorsOf(node.receive(b, vector('Ann', 2)))).toEqual(['Ann 1 to 1']);
   });
 
-  test('when the coin lands on tails, mongering stops and the coin event has no recipient', () => {
+  test('when the mongering coin lands on tails, the node stops sending the rumor and the coin event has no recipient', () => {
     const node = new NodeHarness({ peers: [a, b, c], settings: { coin: 0 } }).publish('x');
     const first = node.takeRumors()[0]?.to as Peer;
     expect(node.receive(first, vector('Me', 2)).takeRumors()).toEqual([]);
@@ -146,7 +146,7 @@ describe('the coin flip', () => {
     expect(node.wait(60_000).takeRumors()).toEqual([]);
   });
 
-  test('when the coin lands on heads after a timeout, the rumor is sent to another peer', () => {
+  test('when the mongering coin lands on heads after a timeout, the rumor is sent to another peer', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 1 } }).publish('x');
     const first = node.takeRumors()[0]?.to as Peer;
     expect(node.wait(1_000).takeRumors()).toMatchObject([{ to: first === a ? b : a }]);

@@ -52,13 +52,13 @@ test('free text may mix alphabets, and only its invisible characters are escaped
 });
 
 describe('Unicode normalization of names', () => {
-  test('a name matches another normalization form only if the match is unique', () => {
+  test('a node name matches a name in another Unicode normalization form only if the match is unique', () => {
     expect(findEquivalentName(NFC, ['Rene', NFD])).toBe(NFD);
     expect(findEquivalentName(NFC, ['Rene'])).toBeUndefined();
     expect(findEquivalentName('\u1e69', ['s\u0323\u0307', 's\u0307\u0323'])).toBeUndefined();
   });
 
-  test("a private message uses the destination's normalization form and prefers an exact match", () => {
+  test("a private message is addressed to the destination's name in its own Unicode normalization form, preferring an exact match", () => {
     const node = new NodeHarness({ peers: [peer(1)] }).receive(peer(1), rumor(NFD, 1, 'x'));
     const send = () => node.run((core) => core.services.sendPrivate('hi', NFC)).entry.destination;
     expect(send()).toBe(NFD);
@@ -66,7 +66,7 @@ describe('Unicode normalization of names', () => {
     expect(send()).toBe(NFC);
   });
 
-  test('search keywords match file names in any normalization form', () => {
+  test('search keywords match file names in any Unicode normalization form', () => {
     expect([
       matchesKeywords(`${NFD}.txt`, [NFC]),
       matchesKeywords(`${NFC}.txt`, [NFD]),

@@ -66,7 +66,7 @@ test('a full peer table evicts the discovered peer that has been silent the long
   expect(list).toContain('1');
 });
 
-test('peers are evicted in order of last activity, skipping promoted and removed peers', () => {
+test('a full peer table evicts the least recently active peers first, skipping peers that have since been configured or removed', () => {
   const node = new NodeHarness({ peers: [c] });
   for (let i = 0; i < LIMITS.discoveredPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(a, vector()).wait(1).receive(peer(10_001), vector()).wait(1);
@@ -113,7 +113,7 @@ test("listPeers reports each peer's last receive time and dialect", () => {
   ]);
 });
 
-describe('the amplification limit', () => {
+describe('the anti-amplification limit', () => {
   const [configuredPeer, unvalidated] = [peer(1), peer(2)];
   const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
@@ -145,19 +145,19 @@ describe('the amplification limit', () => {
       );
   }
 
-  describe('unvalidated peers', () => {
+  describe('peers whose address has not been validated', () => {
     test('an unvalidated peer receives its first missing rumor immediately and no retransmissions', () => {
       const node = guardedNode().receive(unvalidated, vector());
       expect(sentTo(node)).toEqual(['Ann 1']);
       expect(sentTo(node.wait(60_000))).toEqual([]);
     });
 
-    test('a peer receives a full window of rumors after it acknowledges the first one', () => {
+    test('a new peer receives a full send window of rumors after it acknowledges the first rumor', () => {
       const node = guardedNode().receive(unvalidated, vector()).wait(1).clear();
       expect(sentTo(node.receive(unvalidated, vector('Ann', 2)))).toHaveLength(8);
     });
 
-    test('an unvalidated peer that sent one short rumor receives only one new rumor', () => {
+    test('a node sends only one new rumor to an unvalidated peer that has sent it only one short rumor', () => {
       const node = nodeAfterFirstContact('here I am');
       const sent = () => sentTo(node).filter((each) => each !== 'status');
       for (let id = 21; id <= 30; id++) node.receive(configuredPeer, rumor('Ann', id, TEXT)).wait(1);
@@ -166,7 +166,7 @@ describe('the amplification limit', () => {
     });
 
     test.each([1, 50])(
-      'each unvalidated peer diverts at most one rumor from real peers, even with a large amplification budget (%i peers)',
+      'each unvalidated peer delays at most one rumor to a configured peer, even after sending a large packet (%i peers)',
       (peerCount) => {
         const node = guardedNode();
         for (let at = 0; at < peerCount; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
@@ -179,7 +179,7 @@ describe('the amplification limit', () => {
       },
     );
 
-    test("a node sends nothing to an evicted unvalidated peer when it accepts that peer's buffered rumor", () => {
+    test('a node sends nothing to an unvalidated peer that it has evicted, even when it later accepts a buffered rumor from that peer', () => {
       const node = guardedNode().receive(unvalidated, rumor('Zoe', 2, 'too early'));
       for (let other = 0; other < LIMITS.discoveredPeers; other++) node.receive(peer(10 + other), vector());
       node.clear();
@@ -200,7 +200,7 @@ describe('the amplification limit', () => {
     test.each([
       [100, 1],
       [1_000, 19],
-    ])('an unvalidated peer receives a %i-character rumor after answering %i probes', (characters, times) => {
+    ])('an unvalidated peer receives a %i-character rumor after answering %i probe packets', (characters, times) => {
       const node = guardedNode({}, 'x'.repeat(characters));
       const answer = () => sentTo(node.wait(1).receive(unvalidated, vector()));
       let probes = 0;
@@ -208,7 +208,7 @@ describe('the amplification limit', () => {
       expect(probes).toBe(times);
     });
 
-    test('an unvalidated peer receives a Status instead of a new rumor that exceeds its budget', () => {
+    test('an unvalidated peer receives a Status packet instead of a new rumor that would exceed the anti-amplification limit', () => {
       const node = nodeAfterFirstContact();
       node.receive(configuredPeer, rumor('Ann', 21, 'x'.repeat(1_000)));
       expect(node.takeStatuses().filter(({ to }) => to === unvalidated)).toMatchObject([{ status: vector('Ann', 22) }]);
@@ -226,7 +226,7 @@ describe('the amplification limit', () => {
       expect(blocksFor(1_000)).toBeLessThan(5 * LIMITS.unvalidatedBlockRate);
     });
 
-    test('the acknowledgment to an unvalidated peer is truncated to fit its budget', () => {
+    test('an acknowledgment to an unvalidated peer is truncated to stay within the anti-amplification limit', () => {
       const node = guardedNode();
       for (let at = 0; at < 500; at++) node.receive(configuredPeer, rumor(`origin ${at}`, 1, 'x'));
       const [answer] = node
@@ -237,7 +237,7 @@ describe('the amplification limit', () => {
       expect(encodedSize(answer?.status ?? vector())).toBeLessThan(50);
     });
 
-    test('a route rumor from an unvalidated peer of unknown dialect is stored only on its fourth arrival', () => {
+    test('a node stores a route rumor from an unvalidated peer of unknown implementation only after receiving it four times', () => {
       const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, 'x'));
       const nextIds = Array.from({ length: 4 }, () =>
         node
@@ -248,7 +248,7 @@ describe('the amplification limit', () => {
       expect(nextIds).toEqual([2, 2, 2, 3]);
     });
 
-    test('addPeer lifts the amplification limit for an unvalidated peer', () => {
+    test('addPeer lifts the anti-amplification limit for an unvalidated peer', () => {
       const node = guardedNode().receive(unvalidated, vector());
       node.run((core) => core.addPeer(unvalidated));
       expect(sentTo(node.wait(2_000).clear().receive(unvalidated, vector()))).toHaveLength(8);
@@ -274,7 +274,7 @@ describe('the amplification limit', () => {
     });
   });
 
-  describe('address challenges', () => {
+  describe('address validation challenges', () => {
     /**
      * Answers the node's challenge with the result of `answer`, then sends an empty Status. Returns the packets that
      * the node sends in reply.
@@ -287,16 +287,16 @@ describe('the amplification limit', () => {
       return sentTo(node.wait(1).clear().receive(unvalidated, bundles));
     }
 
-    test('a peer is validated when it echoes the challenge', () => {
+    test("a peer's address is validated when the peer echoes the node's challenge", () => {
       expect(sentAfter((challenge) => challenge).filter((sent) => sent !== 'status')).toHaveLength(20);
     });
 
-    test('a peer stays unvalidated if it responds with the wrong challenge', () => {
+    test("a peer's address stays unvalidated if the peer echoes the wrong challenge", () => {
       expect(sentAfter((challenge) => (challenge % 1_000) + 1).length).toBeLessThanOrEqual(3);
     });
   });
 
-  test('a node echoes an address challenge', () => {
+  test('a node echoes an address validation challenge from a peer', () => {
     const node = new NodeHarness({ peers: [configuredPeer], settings: { extensions: 1 } }).receive(
       configuredPeer,
       addressValidationStatus(7, undefined, Capability.bundles),
@@ -305,7 +305,7 @@ describe('the amplification limit', () => {
   });
 });
 
-test('unvalidated and removed peers do not count as replicas', () => {
+test('unvalidated and removed peers do not count as replicas of a message', () => {
   const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
   const { replication } = node.node;
   node.receive(b, vector('Me', 2));

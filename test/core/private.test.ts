@@ -36,7 +36,7 @@ describe('sending private messages', () => {
     expect(node.node.nextId('Me')).toBe(1);
   });
 
-  test('sendPrivate emits a client event even if there is no route', () => {
+  test("sendPrivate emits an event for the client's request even if there is no route to the destination", () => {
     const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(() => node.run((core) => core.services.sendPrivate('hi', 'Absent'))).toThrow(
@@ -175,7 +175,7 @@ test('each private message gets a distinct nonzero ID if the next hop supports d
   expect(ids).not.toContain(0);
 });
 
-test('sendPrivate fails with NO_ROUTE in simple mode', () => {
+test('sendPrivate fails with NO_ROUTE in simple broadcast mode', () => {
   const node = new NodeHarness({ peers: [a], simple: true });
   expect(() => node.run((core) => core.services.sendPrivate('hi', 'Ann'))).toThrow(
     expect.objectContaining({ code: 'NO_ROUTE' }),

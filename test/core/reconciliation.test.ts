@@ -52,7 +52,7 @@ function exchange(first: NodeHarness, second: NodeHarness) {
   return sent;
 }
 
-describe('reconciliation of 5,000 origins', () => {
+describe('reconciliation of version vectors with 5,000 origins', () => {
   test('two nodes with equal version vectors confirm that they are in sync with one 30-byte packet', () => {
     const [first, second] = [nodeWithOrigins(NAMES, b), nodeWithOrigins(NAMES.toReversed(), a)];
     const sent = exchange(first, second);
@@ -64,19 +64,22 @@ describe('reconciliation of 5,000 origins', () => {
   test.each([
     ['the initiator', 0],
     ['the responder', 1],
-  ])('reconciliation finds the one rumor that %s is missing within eight packets', (_, laggingIndex) => {
-    const most = NAMES.filter((name) => name !== 'origin-4711');
-    const nodes = [
-      nodeWithOrigins(laggingIndex === 0 ? most : NAMES, b),
-      nodeWithOrigins(laggingIndex === 1 ? most : NAMES, a),
-    ] as const;
-    const sent = exchange(...nodes);
-    expect(nodes.map(({ node }) => node.nextId('origin-4711'))).toEqual([2, 2]);
-    expect(sent.packets).toBeLessThanOrEqual(8);
-    expect(sent.bytes).toBeLessThan(2_500);
-  });
+  ])(
+    'version vector reconciliation takes at most eight packets to find the one rumor that %s is missing',
+    (_, laggingIndex) => {
+      const most = NAMES.filter((name) => name !== 'origin-4711');
+      const nodes = [
+        nodeWithOrigins(laggingIndex === 0 ? most : NAMES, b),
+        nodeWithOrigins(laggingIndex === 1 ? most : NAMES, a),
+      ] as const;
+      const sent = exchange(...nodes);
+      expect(nodes.map(({ node }) => node.nextId('origin-4711'))).toEqual([2, 2]);
+      expect(sent.packets).toBeLessThanOrEqual(8);
+      expect(sent.bytes).toBeLessThan(2_500);
+    },
+  );
 
-  test('reconciliation finds the one origin that has a newer rumor', () => {
+  test('version vector reconciliation finds the only origin that has a newer rumor', () => {
     const nodes = [nodeWithOrigins(NAMES, b, rumor('origin-0', 2, 'news')), nodeWithOrigins(NAMES, a)] as const;
     exchange(...nodes);
     expect(nodes[1].log.at(-1)).toBe('origin-0 2 news');
@@ -97,7 +100,7 @@ describe('reconciliation of 5,000 origins', () => {
     expect(second.receive(a, ...sent).takeRumors()).toEqual([]);
   });
 
-  test('each anti-entropy period uses a new salt, so crafted names cannot hide a difference', () => {
+  test('version vector fingerprints use a new salt in each anti-entropy period, so crafted origin names cannot hide a difference', () => {
     const node = nodeWithOrigins(NAMES, b);
     const sent = node.wait(20_000).takeStatuses();
     expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.salt)).size).toBe(sent.length);
@@ -123,7 +126,7 @@ describe('forged fingerprints', () => {
   const bytesTo = (node: NodeHarness): number =>
     node.takeSent().reduce((sum, { packet }) => sum + encodedSize(packet), 0);
 
-  test("replies to forged fingerprints are limited by the peer's budget per period", () => {
+  test('a node sends a limited number of replies per anti-entropy period to a peer that forges version vector fingerprints', () => {
     const node = nodeWithOrigins(NAMES, b);
     for (let salt = 0; salt < 100; salt++)
       node.receive(b, fingerprintStatus(forgedFingerprints(salt), Capability.bundles));
@@ -133,7 +136,7 @@ describe('forged fingerprints', () => {
     expect(bytesTo(node)).toBe(0);
   });
 
-  test('reconciliation eventually handles every differing range even though its replies are rate-limited', () => {
+  test('version vector reconciliation eventually covers every range that differs, even though replies are rate-limited', () => {
     const node = nodeWithOrigins(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
@@ -144,7 +147,7 @@ describe('forged fingerprints', () => {
     expect(listed.size).toBe(NAMES.length);
   });
 
-  test('fingerprints from an unvalidated peer trigger only an address challenge', () => {
+  test('a node answers version vector fingerprints from an unvalidated peer only with an address validation challenge', () => {
     const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
     node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).clear();
     node.receive(b, fingerprintStatus(forgedFingerprints(1), Capability.bundles));
@@ -154,7 +157,7 @@ describe('forged fingerprints', () => {
     expect(answer?.packet).toMatchObject({ kind: 'status', want: [], fingerprints: undefined });
   });
 
-  test('fingerprints are compared at most 32 times per period for a peer, and never for an unvalidated peer', () => {
+  test("a node compares a peer's fingerprints at most 32 times per anti-entropy period, and never if the peer is unvalidated", () => {
     const compared = (settings: { readonly amplificationLimit: number }, time = 0) => {
       const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } })
         .receive(source, rumor('Ann', 1, 'x'))
@@ -179,7 +182,7 @@ describe('forged fingerprints', () => {
     expect(compared({ amplificationLimit: 3 })).toBe(0);
   });
 
-  test('a fingerprint range whose bounds exceed the maximum name length is dropped', () => {
+  test('a node drops a version vector fingerprint whose range bounds exceed the maximum name length', () => {
     const node = nodeWithOrigins(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
     node.receive(b, fingerprintStatus({ salt: 1, ranges }, Capability.bundles));

@@ -28,7 +28,7 @@ describe('RoutingTable', () => {
     expect(routes(node.receive(b, rumor('Ann', 2, 'y'), rumor('Ann', 1, 'x')))).toEqual([['Ann', a, 2]]);
   });
 
-  test('an out-of-order rumor updates the route only after the gap is filled', () => {
+  test('an out-of-order rumor updates the route to its origin only after the earlier rumors have arrived', () => {
     const node = new NodeHarness()
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, rumor('Ann', 3, 'z'), rumor('Ann', 1_000, 'forged'));
@@ -58,7 +58,7 @@ describe('RoutingTable', () => {
     expect(node.receive(a, vector()).node.routes.nextHop('Ann')).toBe(a);
   });
 
-  test('a new rumor emits one route event between the rumor and mongering events', () => {
+  test('a new rumor causes one route event, which is emitted after the rumor event and before the mongering event', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Ann', 1, 'x'));
     expect(node.takeEvents('rumor', 'route', 'mongering').map(({ kind }) => kind)).toEqual([
       'rumor',
@@ -69,7 +69,7 @@ describe('RoutingTable', () => {
   });
 });
 
-describe('return routes', () => {
+describe('routes learned from packets other than rumors', () => {
   const c = peer(3);
   const request = searchRequest('Ann', 1, ['x']);
 
@@ -80,38 +80,38 @@ describe('return routes', () => {
     dataRequest('Ann', 'Me', 5, new Uint8Array(32)),
     dataReply('Ann', 'Bob', 5, new Uint8Array(32), new Uint8Array(1)),
     searchReply('Ann', 'Me', 5, []),
-  ])('a packet of kind $kind creates a return route to its origin', (packet) => {
+  ])('a node learns a route back to the origin of a packet of kind $kind', (packet) => {
     const node = new NodeHarness().receive(a, packet);
     expect(routes(node)).toEqual([['Ann', a, 0]]);
     node.clear().run(({ services }) => services.sendPrivate('hello', 'Ann'));
     expect(node.takePackets('private').map(({ to }) => to)).toEqual([a]);
   });
 
-  test('a packet from another neighbor replaces a return route only after the route has been idle', () => {
+  test('a route learned from a search request switches to another neighbor only after the route has been idle', () => {
     const node = new NodeHarness().receive(a, request).wait(9_000).receive(a, request).wait(9_000);
     expect(routes(node.receive(b, request))).toEqual([['Ann', a, 0]]);
     expect(routes(node.wait(1_001).receive(b, request))).toEqual([['Ann', b, 0]]);
   });
 
-  test('a route from a rumor replaces a return route and is never replaced by one', () => {
+  test('a route learned from a rumor takes precedence over a route learned from a search request', () => {
     const node = new NodeHarness().receive(a, request).receive(b, rumor('Ann', 1, ''));
     expect(routes(node.wait(60_000).receive(c, request))).toEqual([['Ann', b, 1]]);
   });
 
-  test('a return route through a removed peer can be replaced immediately', () => {
+  test('a route learned from a search request can be replaced immediately once its next hop is removed', () => {
     const node = new NodeHarness().receive(a, request);
     node.node.removePeer(a);
     expect(routes(node)).toEqual([]);
     expect(routes(node.receive(b, request))).toEqual([['Ann', b, 0]]);
   });
 
-  test('a node never adds a return route to itself', () => {
+  test('a node does not learn a route to itself from its own search requests or private messages', () => {
     expect(
       routes(new NodeHarness().receive(a, searchRequest('Me', 3, ['x']), privateMessage('Me', 0, 'hi', 'Bob', 5))),
     ).toEqual([]);
   });
 
-  test('the oldest return route is evicted when the limit is reached', () => {
+  test('the routing table evicts the oldest route learned from a search request when it has too many such routes', () => {
     const node = new NodeHarness();
     for (let count = 0; count <= LIMITS.returnRoutes; count++) node.receive(a, searchRequest(`n${count}`, 1, ['x']));
     expect(routes(node)).toHaveLength(LIMITS.returnRoutes);
@@ -119,14 +119,14 @@ describe('return routes', () => {
   });
 });
 
-describe('route rumors from a reference node', () => {
+describe('route rumors from the reference implementation', () => {
   const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), route: '' });
 
-  test("a reference node's route rumor creates a route to an unknown origin", () => {
+  test('a route rumor from the reference implementation creates a route to an unknown origin', () => {
     expect(routes(withReferencePeer().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
   });
 
-  test("a reference node's route rumor counts as newer than the previous message but older than the message with the same ID", () => {
+  test('a route rumor from the reference implementation is ordered after the previous message and before the message with the same ID', () => {
     const node = withReferencePeer()
       .receive(a, rumor('Ref', 1, ''))
       .receive(b, rumor('Ref', 1, 'x'));
@@ -134,7 +134,7 @@ describe('route rumors from a reference node', () => {
     expect(routes(node.receive(a, rumor('Ref', 2, '')))).toEqual([['Ref', a, 2]]);
   });
 
-  test('a duplicate or outdated route rumor from a reference node does not change the route', () => {
+  test('a duplicate or outdated route rumor from the reference implementation does not change the route', () => {
     const node = withReferencePeer()
       .receive(b, { ...vector(), route: '' })
       .receive(a, rumor('Ref', 1, ''));
@@ -142,7 +142,7 @@ describe('route rumors from a reference node', () => {
     expect(routes(node.receive(a, rumor('Ref', 1, 'x')).receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
   });
 
-  test("a reference node's route rumor is ignored if its ID is above the origin's next ID", () => {
+  test("a route rumor from the reference implementation is ignored if its ID is above the origin's next ID", () => {
     const node = withReferencePeer().receive(b, rumor('Ref', 1, 'x'));
     expect(routes(node.receive(a, rumor('Ref', 3, ''), rumor('Ref', 4_000_000_000, '')))).toEqual([['Ref', b, 1]]);
   });
@@ -158,7 +158,7 @@ describe('publishing route rumors', () => {
     expect(node.publish('x').node.nextId('Me')).toBe(2);
   });
 
-  test('a node publishes route rumor 1 at startup even without peers and does not log it', () => {
+  test('a node publishes a route rumor with ID 1 at startup, even without peers, and does not log it', () => {
     const node = new NodeHarness({ settings: { routeRumorInterval: 5_000 } });
     expect(node.node.nextId('Me')).toBe(2);
     expect(node.publish('x').log).toEqual(['Me 2 x']);
@@ -174,7 +174,7 @@ describe('publishing route rumors', () => {
     expect(node.wait(1).node.nextId('Me')).toBe(4);
   });
 
-  test('a node publishes its first route rumor after ID recovery, using an ID above those of its previous run', () => {
+  test('a restarted node publishes its first route rumor only after learning which IDs it used before, and picks a higher ID', () => {
     const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
     node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), rumor('Me', 2, ''));
@@ -183,7 +183,7 @@ describe('publishing route rumors', () => {
     expect(node.node.nextId('Me')).toBe(4);
   });
 
-  test('a node in simple mode sends no route rumors', () => {
+  test('a node in simple broadcast mode sends no route rumors', () => {
     const node = new NodeHarness({ peers: [a], simple: true, settings: { routeRumorInterval: 1_000 } }).wait(10_000);
     expect(node.takeSent()).toEqual([]);
   });

@@ -34,7 +34,7 @@ describe('publishing rumors', () => {
 });
 
 describe('receiving rumors', () => {
-  test("an origin's next rumor is stored with the peer that delivered it", () => {
+  test('a node stores an in-order rumor and records which peer delivered it', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     expect(node.log).toEqual(['Ann 1 x']);
     expect(node.node.log.at(0).receivedFrom).toBe(a);
@@ -56,7 +56,7 @@ describe('receiving rumors', () => {
     expect(node.takeEvents('rumor').map(({ isNew }) => isNew)).toEqual([false, false]);
   });
 
-  test('buffered rumors are logged in order as soon as the gap is filled', () => {
+  test('buffered out-of-order rumors are logged in order as soon as the missing rumor arrives', () => {
     const node = new NodeHarness()
       .receive(a, rumor('Ann', 3, 'z'))
       .receive(b, rumor('Ann', 2, 'y'))
@@ -72,7 +72,7 @@ describe('receiving rumors', () => {
     expect(node.node.vector()).toEqual(vector('Zoe', 3, 'Ann', 2).want);
   });
 
-  test('a rumor with a known ID and a different payload emits a collision and does not replace the original', () => {
+  test('a rumor with a known ID and a different payload causes a collision event and does not replace the original', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'first')).receive(b, rumor('Ann', 1, 'second'));
     expect(node.log).toEqual(['Ann 1 first']);
     expect(node.takeEvents('collision')).toMatchObject([{ from: b, rumor: { text: 'second' } }]);
@@ -92,7 +92,7 @@ describe('receiving rumors', () => {
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('a rumor beyond the reorder window is dropped', () => {
+  test('a node drops a rumor whose ID is too far ahead to fit in the reorder window', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', LIMITS.reorderWindow + 2, 'x'));
     expect(dropsOf(node)).toEqual(['out-of-window']);
   });
@@ -125,14 +125,14 @@ describe('route rumors', () => {
 
 const signed = (signature: number) => rumor('Ann', 2, 'hello', Uint8Array.of(signature));
 
-test('a duplicate of a buffered rumor renews its timeout and keeps the original sender', () => {
+test('a duplicate of a buffered out-of-order rumor resets its timeout but does not change its recorded sender', () => {
   const buffer = new ReorderBuffer(1_000);
   buffer.put(signed(1), a, 0);
   buffer.put(signed(1), b, 900);
   expect(buffer.take('Ann', 2, 1_800)).toMatchObject({ from: a });
 });
 
-test('a buffered rumor expires after one second', () => {
+test('a buffered out-of-order rumor expires after one second', () => {
   const buffer = new ReorderBuffer(1_000);
   buffer.put(signed(1), a, 0);
   expect(buffer.take('Ann', 2, 1_001)).toBeUndefined();
@@ -200,7 +200,7 @@ describe('origin limits', () => {
     return node.node.vector().length - before;
   }
 
-  test('one discovered peer can use at most half of the shared origin quota, and configured peers are unaffected', () => {
+  test('one discovered peer can introduce at most half of the origins allowed for discovered peers, without affecting configured peers', () => {
     const node = new NodeHarness({ peers: [a] });
     const half = LIMITS.discoveredPeerOrigins / 2;
     expect(countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins)).toBe(half);
@@ -208,11 +208,11 @@ describe('origin limits', () => {
     expect(countAccepted(node, a, 'a', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('the origin quota for discovered peers does not apply if no peers are configured', () => {
+  test('the limit on origins introduced by discovered peers does not apply if no peers are configured', () => {
     expect(countAccepted(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('a node reports rumors of an over-quota origin as received if the sender supports bundles, and does not request them', () => {
+  test('a node at its origin limit acknowledges but never requests rumors from new origins if the sender supports packet bundling', () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.receive(b, bundles).takeSent();
@@ -226,7 +226,7 @@ describe('origin limits', () => {
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });
   });
 
-  test('a node rate-limits its acknowledgments for an over-quota origin if the sender does not support bundles', () => {
+  test('a node at its origin limit rate-limits acknowledgments for new origins if the sender does not support packet bundling', () => {
     const node = new NodeHarness({ peers: [a] });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.node.endIteration();

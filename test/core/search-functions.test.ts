@@ -48,7 +48,7 @@ describe('matchesKeywords', () => {
 describe('splitBudget', () => {
   const budget = fc.oneof(fc.nat(100), fc.maxSafeNat());
 
-  test('budget shares are non-negative, differ by at most 1 and sum to the budget minus 1', () => {
+  test('splitBudget returns non-negative shares that differ by at most 1 and sum to the search budget minus 1', () => {
     fc.assert(
       fc.property(budget, fc.integer({ min: 1, max: 40 }), fc.nat(), (whole, neighbors, seed) => {
         const all = splitBudget(whole, neighbors, new Random(seed));
@@ -82,7 +82,7 @@ describe('collectResults', () => {
     isTree: false,
   });
 
-  test('search results list the matching files that have at least one chunk, with their chunk maps', () => {
+  test('search results list each matching file that has at least one chunk, along with its available chunks', () => {
     const own = [file('one', 3), file('two', 1, 4), file('three', 2), file('none of it', 0, 5)];
     const [list] = [...collectResults({ localFiles: own }, ['one', 'tw', 'none'], 8_000)].map(({ results }) => results);
     expect(list?.map(({ fileName, chunkMap, chunkCount }) => [fileName, chunkMap, chunkCount])).toEqual([
@@ -93,7 +93,7 @@ describe('collectResults', () => {
     expect([...collectResults({ localFiles: own }, ['nothing'], 8_000)]).toEqual([]);
   });
 
-  test('search results list files above 2 MiB in the separate trees field', () => {
+  test('search results list files larger than 2 MiB in a separate field named "trees"', () => {
     const own = [file('one', 3), { ...file('two', 2), isTree: true }];
     const [list] = [...collectResults({ localFiles: own }, ['o'], 8_000)];
     expect([list?.results.map(({ fileName }) => fileName), list?.trees.map(({ fileName }) => fileName)]).toEqual([

@@ -35,7 +35,7 @@ const lines = (node: NodeHarness) =>
     );
 
 describe('searches without a budget', () => {
-  test('a search without a budget doubles its budget every second from 2 to 32 and then ends', () => {
+  test('a search with no explicit budget doubles its budget every second from 2 to 32 and then ends', () => {
     const { node, one } = startSearch();
     const rounds = [budgets(node)];
     for (let second = 1; second <= 4; second++) rounds.push(budgets(node.wait(999)), budgets(node.wait(1)));
@@ -46,7 +46,7 @@ describe('searches without a budget', () => {
     expect(lines(node)).toEqual([]);
   });
 
-  test('a search stops sending requests after two full matches and reports completion once', () => {
+  test('a search stops sending requests after finding two complete files and reports completion once', () => {
     const { node, one } = startSearch();
     node.receive(a, reply('Ann', 'f1', X, [1, 2], 2));
     expect(one.endReason).toBeUndefined();
@@ -61,7 +61,7 @@ describe('searches without a budget', () => {
 });
 
 describe('searches with a budget', () => {
-  test('a search with a budget sends one round and splits the budget evenly among the neighbors', () => {
+  test('a search with an explicit budget sends one round of requests and splits the budget evenly among the neighbors', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 10);
     expect(
@@ -82,30 +82,30 @@ describe('searches with a budget', () => {
     expect(budgets(node)).toEqual([1, 1]);
   });
 
-  test('a search with a budget finishes after two full matches', () => {
+  test('a search with an explicit budget finishes after finding two complete files', () => {
     const { node } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Ann', 'f2', Y, [1], 1));
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f2 at Ann: 1', 'finished']);
   });
 });
 
-describe('full matches', () => {
+describe('counting the complete files that a search finds', () => {
   const countFullMatches = (...replies: readonly ReturnType<typeof reply>[]) => {
     const { node, one } = startSearch();
     node.receive(a, ...replies);
     return one.fullMatchCount;
   };
 
-  test('a complete file counts as one full match per node, even under several names', () => {
+  test('a search counts a complete file once per node, even if the node shares it under several names', () => {
     expect(countFullMatches(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', X, [1, 2], 2))).toBe(1);
     expect(countFullMatches(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', Y, [1, 2], 2))).toBe(2);
   });
 
-  test('a partial file is not a full match', () => {
+  test('a search does not count a file with missing chunks as complete', () => {
     expect(countFullMatches(reply('Ann', 'f1', X, [1, 3], 3))).toBe(0);
   });
 
-  test('a file whose chunks are spread over several nodes counts as one full match', () => {
+  test('a search counts a file whose chunks are spread over several nodes as one complete file', () => {
     expect(countFullMatches(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3))).toBe(1);
     expect(
       countFullMatches(
@@ -118,14 +118,14 @@ describe('full matches', () => {
 });
 
 describe('search replies', () => {
-  test('a match is reported once per file and node, and again only if its chunks change', () => {
+  test('a search reports a match once per file and node, and again only if the available chunks change', () => {
     const { node } = startSearch();
     const first = reply('Ann', 'f1', X, [2, 1], 3);
     node.receive(a, first, first, reply('Ann', 'f1', X, [1, 2, 3], 3), reply('Bob', 'f1', X, [1], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2', 'f1 at Ann: 1,2,3', 'f1 at Bob: 1']);
   });
 
-  test('a chunk map that contains 0 is interpreted as zero-based', () => {
+  test('the chunk numbers in a search result are interpreted as zero-based if they include 0', () => {
     const { node } = startSearch();
     node.receive(a, reply('Ann', 'f1', X, [0, 1, 2], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2,3']);
@@ -140,7 +140,7 @@ describe('search replies', () => {
     expect(node.node.services.matchIndex.holders(X)).toMatchObject([{ node: 'Ann' }, { node: 'Bob', chunks: [1] }]);
   });
 
-  test('a reply is added to every matching search but reported only once', () => {
+  test('a search reply is added to every matching search but reported only once', () => {
     const node = new NodeHarness({ peers: [a] });
     const [one, two, other] = [search(node, ['f']), search(node, ['1']), search(node, ['z'])];
     node.receive(a, reply('Ann', 'f1', X, [1], 1));
@@ -148,7 +148,7 @@ describe('search replies', () => {
     expect(lines(node)).toEqual(['f1 at Ann: 1']);
   });
 
-  test('a reply is added to the active search instead of an ended search with the same keywords', () => {
+  test('a search reply is added to the active search instead of a finished search with the same keywords', () => {
     const { node, one: early } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     const late = search(node, ['f'], 5);
@@ -157,14 +157,14 @@ describe('search replies', () => {
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f1 at Ann: 1', 'f1 at Bob: 1', 'finished']);
   });
 
-  test('a reply that matches no search is added to the most recent search', () => {
+  test('a search reply that matches no search is added to the most recent search', () => {
     const node = new NodeHarness({ peers: [a] });
     const [one, two] = [search(node, ['f']), search(node, ['g'])];
     node.receive(a, reply('Ann', 'F.G', X, [1], 1));
     expect([one.matches.length, two.matches.length]).toEqual([0, 1]);
   });
 
-  test('a reply is dropped as unsolicited if the node has no searches', () => {
+  test('a search reply is dropped as unsolicited if the node has not started any search', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, reply('Ann', 'f1', X, [1], 1));
     expect(dropsOf(node)).toEqual(['unsolicited']);
     expect(node.node.services.matchIndex.holders(X)).toEqual([]);
@@ -189,7 +189,7 @@ describe('search replies', () => {
   });
 
   test.each([1, LIMITS.chunkMapEntries])(
-    'the match index evicts its oldest matches when it is full (%i chunks per file)',
+    'the index of search matches evicts its oldest entries when it is full (%i chunks per file)',
     (chunkCount) => {
       const { node } = startSearch();
       const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
@@ -229,13 +229,13 @@ describe('starting searches', () => {
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('a search fails with INVALID_STATE in simple mode', () => {
+  test('a search fails with INVALID_STATE in simple broadcast mode', () => {
     expect(() => search(new NodeHarness({ simple: true }), ['f'])).toThrow(
       expect.objectContaining({ code: 'INVALID_STATE' }),
     );
   });
 
-  test('a search fails with TOO_MANY_SEARCHES until an active search ends', () => {
+  test('a new search fails with TOO_MANY_SEARCHES until one of the active searches ends', () => {
     const node = new NodeHarness({ peers: [a] });
     for (let count = 0; count < LIMITS.searches; count++) search(node, [`f${count}`]);
     expect(() => search(node, ['one more'])).toThrow(expect.objectContaining({ code: 'TOO_MANY_SEARCHES' }));
@@ -259,7 +259,7 @@ describe('forwarding search requests', () => {
     ]);
   });
 
-  test('a node forwards a search request even if it has a match', () => {
+  test('a node forwards a search request even if it has a matching file', () => {
     const disk = new MemoryDisk(() => {}, nativeSha256);
     const node = new NodeHarness({ peers: [a, b], fileHost: () => disk });
     node.run(({ services }) => services.files.share(disk.index('f', Uint8Array.of(1))));
@@ -270,7 +270,7 @@ describe('forwarding search requests', () => {
     ]);
   });
 
-  test('a node does not forward a search request to an unvalidated peer that has reached its amplification limit', () => {
+  test('a node does not forward a search request to an unvalidated peer if that would exceed the anti-amplification limit', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { amplificationLimit: 1 } }).receive(
       c,
       rumor('Carl', 1, 'x'),
@@ -285,7 +285,7 @@ describe('forwarding search requests', () => {
     expect(takeRequests(new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', budget, 'f')))).toEqual([]);
   });
 
-  test('a duplicate search request is dropped for 500 ms and accepted afterward', () => {
+  test('a node drops duplicates of a search request for 500 ms and accepts them afterward', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', 5, 'f'));
     expect(budgets(node)).toEqual([4]);
     node.wait(300).receive(b, request('Ann', 9, 'f'));

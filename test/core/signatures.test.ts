@@ -87,7 +87,7 @@ describe('signature verification', () => {
     expect(node.log).toEqual(run.map(({ id, text }) => `Ann ${id} ${text}`));
   });
 
-  test('a rumor that fails verification is acknowledged but emits no rumor event', () => {
+  test('a rumor with an invalid signature is acknowledged but causes no rumor event', () => {
     const ann = new Signer('Ann');
     const node = verifyingNode().receive(a, ann.sign(1, 'x')).clear();
     node.receive(b, rumor('Ann', 2, 'forged'));
@@ -121,7 +121,7 @@ describe('signature verification', () => {
     expect([node.log, dropsOf(node)]).toEqual([['Ann 1 x'], ['forged']]);
   });
 
-  test('a signed rumor cannot take over an origin that has published unsigned messages', () => {
+  test('an attacker cannot use a signed rumor to take over the name of an origin that has published unsigned messages', () => {
     const forged = new Signer('Bob').sign(2, 'I am Bob');
     const node = verifyingNode()
       .receive(a, rumor('Bob', 1, 'one'))
@@ -133,7 +133,7 @@ describe('signature verification', () => {
     expect(node.takeRumors()[0]?.rumor).toEqual(rumor('Bob', 2, 'I am Bob'));
   });
 
-  test('a node with a key list accepts rumors only from the listed origins', () => {
+  test('a node with a list of trusted keys accepts rumors only from the listed origins', () => {
     const [ann, eve] = [new Signer('Ann'), new Signer('Eve')];
     const list = new Map(['Me', 'Ann'].map((name) => [name, keys.open(name).signatures.key]));
     const node = verifyingNode({ peers: [a], signing: (name) => ({ ...keys.open(name), keys: list }) });
@@ -142,7 +142,7 @@ describe('signature verification', () => {
     expect(dropsOf(node).toSorted()).toEqual(['forged', 'unsigned']);
   });
 
-  test('a node infers missing route rumors from a later signature and forwards the last route rumor with its signature', () => {
+  test('a node skips missing route rumors when a later signed rumor proves that no message is missing, and forwards the last one signed', () => {
     const ann = new Signer('Ann');
     const node = verifyingNode().receive(a, ann.sign(1, 'x'), ann.sign(7, 'y'));
     const route = ann.sign(9, '');
@@ -220,7 +220,7 @@ describe('messages that share one signature', () => {
     }
   });
 
-  test('a node detects a fork if a signed rumor contradicts a signed batch, even before the original message arrives', () => {
+  test('a node detects equivocation if a signed rumor contradicts a signed batch, even before the contradicted message arrives', () => {
     const series = publishRumors(seriesSigner(), 'x', 'y');
     const [x, y] = series as [Rumor, Rumor];
     const { runId, key } = signatures.read(x) as RumorSignature;
@@ -257,14 +257,14 @@ describe('messages that share one signature', () => {
     expect([dropsOf(evicted), evicted.node.nextId('Ann')]).toEqual([[], 4]);
   });
 
-  test('a node that may have lost its history signs each message separately', () => {
+  test('a node that may have lost its log signs each message separately instead of in batches', () => {
     const node = verifyingNode({ name: 'Ann' }).publish('x', 'y');
     expect(node.takeRumors().map((sent) => signatures.read(sent.rumor) !== undefined)).toEqual([true, true]);
   });
 });
 
-describe('fork detection', () => {
-  test('a fork is reported once, and the node keeps the first branch and rejects the second', () => {
+describe('detection of origins that sign conflicting rumors', () => {
+  test('when an origin signs two conflicting rumors, a node reports the fork once, keeps the first rumor and rejects the second', () => {
     const ann = new Signer('Ann');
     const first = ann.sign(1, 'x');
     const node = verifyingNode().receive(a, first, ann.sign(2, 'y'));
@@ -275,7 +275,7 @@ describe('fork detection', () => {
     expect(node.node.signing?.forkedOrigins).toEqual(['Ann']);
   });
 
-  test('a conflicting rumor with a new run ID is not a fork, and later rumors are accepted', () => {
+  test("a node does not treat a conflicting rumor from a restarted origin as equivocation, and accepts the origin's later rumors", () => {
     const ann = new Signer('Ann');
     const node = verifyingNode().receive(a, ann.sign(1, 'x'));
     ann.restart();
@@ -288,17 +288,20 @@ describe('fork detection', () => {
   test.each([
     ['a signed message', (ann: Signer) => ann.sign(1, 'x')],
     ['an unsigned route rumor', () => rumor('Ann', 1, '')],
-  ])('a node that has %s accepts a restarted origin whose next rumors are route rumors', (_, stored) => {
-    const ann = new Signer('Ann');
-    const node = verifyingNode().receive(a, stored(ann));
-    ann.restart();
-    for (const next of [ann.sign(1, 'again'), ann.sign(2, ''), ann.sign(3, ''), ann.sign(4, 'y')])
-      node.receive(a, next);
-    expect(dropsOf(node).filter((reason) => reason !== 'collision')).toEqual([]);
-    expect(node.log.at(-1)).toBe('Ann 4 y');
-    node.receive(b, rumor('Ann', 5, 'forged'));
-    expect(dropsOf(node)).toEqual(['unsigned']);
-  });
+  ])(
+    "a node that has stored %s from an origin accepts that origin's route rumors and messages after the origin restarts",
+    (_, stored) => {
+      const ann = new Signer('Ann');
+      const node = verifyingNode().receive(a, stored(ann));
+      ann.restart();
+      for (const next of [ann.sign(1, 'again'), ann.sign(2, ''), ann.sign(3, ''), ann.sign(4, 'y')])
+        node.receive(a, next);
+      expect(dropsOf(node).filter((reason) => reason !== 'collision')).toEqual([]);
+      expect(node.log.at(-1)).toBe('Ann 4 y');
+      node.receive(b, rumor('Ann', 5, 'forged'));
+      expect(dropsOf(node)).toEqual(['unsigned']);
+    },
+  );
 });
 
 describe('signing rumors', () => {
@@ -319,21 +322,21 @@ describe('signing rumors', () => {
     expect(node.takeRumors()).toMatchObject([{ rumor: { raw: published.raw }, to: b }]);
   });
 
-  test('signatures cannot be enabled in simple mode', () => {
+  test('signatures cannot be enabled in simple broadcast mode', () => {
     expect(() => new NodeHarness({ simple: true, signing: keys.open, settings: { signatures: 1 } })).toThrow(
       'simple mode',
     );
   });
 });
 
-describe('route rumors implied by a signature', () => {
+describe('route rumors inferred from a gap between signed rumors', () => {
   const c = peer(3);
   const open = (storage = new FakeDurableLog()) =>
     verifyingNode({ storage, settings: { extensions: 1, sendWindow: 1_024, catchUpThreshold: 1_000_000 } });
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
   const far = sign('Far', LIMITS.maxRumorId);
 
-  test('a peer that does not verify signatures is sent a few implied route rumors, but not a long range of them', () => {
+  test('a node fills a short gap between signed rumors with route rumors for a non-verifying peer, but does not fill a long gap', () => {
     const node = open()
       .receive(a, far, sign('Ann', 3), rumor('Bob', 1, 'x'))
       .clear()
@@ -342,7 +345,7 @@ describe('route rumors implied by a signature', () => {
     expect(node.node.withheld).toEqual({ origin: 'Far', peer: c });
   });
 
-  test('a peer that verifies signatures receives only the signed rumor, not the implied route rumors', () => {
+  test('a peer that verifies signatures receives only the signed rumor, not route rumors to fill the preceding gap in IDs', () => {
     const node = open()
       .receive(a, far)
       .clear()
@@ -351,13 +354,13 @@ describe('route rumors implied by a signature', () => {
     expect(node.node.withheld).toBeUndefined();
   });
 
-  test('a node still withholds a long range of implied route rumors after a restart', () => {
+  test('a restarted node still refuses to fill a long gap between signed rumors with route rumors', () => {
     const log = new FakeDurableLog();
     open(log).receive(a, far);
     expect(rumorsOf(open(log.restart()).receive(c, vector()))).toEqual([]);
   });
 
-  test('the limit on implied route rumors applies across all origins', () => {
+  test('the limit on route rumors that fill gaps between signed rumors is shared by all origins', () => {
     const node = open();
     for (let at = 0; at < 100; at++) node.receive(a, sign(`gap ${at}`, 201));
     const isOffered = (at: number) =>

@@ -74,7 +74,7 @@ class Star {
 
 describe('a neighbor without extensions', () => {
   test.each([1, 2, 3, 4])(
-    'a neighbor receives new messages even if other rumors are too large for the path (seed %i)',
+    'a neighbor receives new messages even if other rumors exceed the path MTU (seed %i)',
     (seed) => {
       const star = new Star(1, {
         settings: { extensions: 0 },
@@ -93,7 +93,7 @@ describe('a neighbor without extensions', () => {
     expect(star.run(10_000).countDelivered(20)).toBe(21);
   });
 
-  test('a neighbor with a full origin table catches up within one period even if many other peers are behind', () => {
+  test('a neighbor with a full origin table catches up within one anti-entropy period even if many other peers are behind', () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
     star.hub.receive(SOURCE, ...rumorsFromOrigins(1_000));
@@ -106,7 +106,7 @@ describe('a neighbor without extensions', () => {
     }
   });
 
-  test('a neighbor receives new messages even if its version vector does not fit in a Status', () => {
+  test('a neighbor receives new messages even if its version vector does not fit in a Status packet', () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 } });
     const [leaf, known] = [star.leaves[0] as NodeHarness, rumorsFromOrigins(3_000, 'x', ' with a longer name')];
     star.hub
@@ -143,7 +143,7 @@ test('a message that replaces a route rumor reaches all 70 neighbors of a busy n
   expect(star.leaves.filter((leaf) => leaf.log.includes('Ref 1 text'))).toHaveLength(70);
 });
 
-test('catch-up on thousands of origins examines only a few origins at a time', () => {
+test('a node examines only a few origins at a time when a neighbor is behind on thousands of origins', () => {
   const star = new Star(1).run(3_000);
   star.hub
     .receive(SOURCE, ...rumorsFromOrigins(4_000, 'x'.repeat(1_000)))
@@ -155,7 +155,7 @@ test('catch-up on thousands of origins examines only a few origins at a time', (
   expect(countCalls('skipImplied', () => void star.run(200))).toBeLessThan(20_000);
 });
 
-test('comparing Statuses from 100 different ports costs less than twice as much as comparing them from one port', () => {
+test('processing Status packets from 100 different ports costs less than twice as much as processing them from one port', () => {
   const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(
     SOURCE,
     ...rumorsFromOrigins(16_000),

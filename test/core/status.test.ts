@@ -22,19 +22,19 @@ describe('a peer that is behind', () => {
     ['everything', vector(), ['Ann 1', 'Ann 2', 'Ann 3', 'Bob 1']],
     ['everything (next IDs of 1)', vector('Ann', 1, 'Bob', 1), ['Ann 1', 'Ann 2', 'Ann 3', 'Bob 1']],
     ['everything (next IDs of 0)', vector('Bob', 0, 'Ann', 0), ['Bob 1', 'Ann 1', 'Ann 2', 'Ann 3']],
-  ])('a peer that is missing %s receives the rumors in ID order and no Status', (_what, status, expected) => {
+  ])('a peer that is missing %s receives the rumors in ID order and no Status packet', (_what, status, expected) => {
     const node = nodeWithRumors().receive(a, status);
     const sent = node.takeSent();
     expect(sent.every(({ to, packet }) => to === a && packet.kind === 'rumor')).toBe(true);
     expect(sent.map(({ packet }) => formatRumor(packet as ReturnType<typeof rumor>))).toEqual(expected);
   });
 
-  test('a node sends missing rumors to a peer that is also ahead on another origin', () => {
+  test('a node sends a peer its missing rumors even if the peer is ahead on another origin', () => {
     const node = nodeWithRumors().receive(a, vector('Ann', 4, 'Zoe', 2));
     expect(node.takeSent().map(({ packet }) => packet.kind)).toEqual(['rumor']);
   });
 
-  test('a node sends missing rumors to a peer that has a longer version vector', () => {
+  test('a node sends a peer its missing rumors even if the peer has a longer version vector', () => {
     expect(labels(nodeWithRumors().receive(a, vector('Ann', 4, 'Bob', 1, 'Zoe', 2, 'Yan', 2)))).toEqual(['Bob 1']);
   });
 
@@ -45,7 +45,7 @@ describe('a peer that is behind', () => {
     ]);
   });
 
-  test('a node flips the coin for each missing rumor that it sent once the peer acknowledges the rumor', () => {
+  test('a node flips the mongering coin when a lagging peer acknowledges each rumor that it was missing', () => {
     const node = nodeWithRumors().receive(a, vector('Ann', 2, 'Bob', 2));
     expect(coinsOf(node.clear().receive(a, vector('Ann', 4, 'Bob', 2)))).toEqual(['Ann 2', 'Ann 3']);
   });
@@ -55,7 +55,7 @@ describe('a peer that is ahead', () => {
   test.each([
     ['a later rumor', vector('Ann', 5, 'Bob', 2)],
     ['an unknown origin', vector('Ann', 4, 'Bob', 2, 'Zoe', 2)],
-  ])("a peer that has %s receives only the node's Status", (_what, status) => {
+  ])('a node replies with only its own Status packet to a peer that has %s', (_what, status) => {
     const node = nodeWithRumors().receive(a, status);
     const sent = node.takeSent();
     expect(sent.map(({ packet, to }) => `${packet.kind} to ${to.port}`)).toEqual(['status to 1']);
@@ -63,7 +63,7 @@ describe('a peer that is ahead', () => {
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
 
-  test('a node rate-limits its replies to a flood of Statuses', () => {
+  test('a node rate-limits its replies to a flood of Status packets', () => {
     const node = nodeWithRumors();
     for (let i = 0; i < 50; i++) node.receive(a, vector('Ann', 9, 'Bob', 2)).wait(1);
     expect(node.takeStatuses()).toHaveLength(1);
@@ -71,7 +71,7 @@ describe('a peer that is ahead', () => {
     expect(node.takeStatuses()).toHaveLength(1);
   });
 
-  test('two nodes that advertise rumors that they cannot send do not exchange Statuses forever', () => {
+  test('two nodes do not exchange Status packets forever if each advertises rumors that it cannot send', () => {
     const [left, right] = [new NodeHarness({ name: 'L', peers: [a] }), new NodeHarness({ name: 'R', peers: [a] })];
     let inbox = [vector('Ghost', 5)];
     let exchanged = 0;
@@ -93,13 +93,16 @@ describe('a peer that is in sync', () => {
     ['in the same order', vector('Ann', 4, 'Bob', 2)],
     ['in a different order', vector('Bob', 2, 'Ann', 4)],
     ['with additional empty origins', vector('Ann', 4, 'Bob', 2, 'Zoe', 1, 'Yan', 0)],
-  ])('an equal version vector %s emits an in-sync event and gets no reply', (_what, status) => {
-    const node = nodeWithRumors().receive(a, status);
-    expect(node.takeSent()).toEqual([]);
-    expect(node.takeEvents('in-sync')).toEqual([{ kind: 'in-sync', with: a }]);
-  });
+  ])(
+    'a node emits an in-sync event and does not reply when it receives an equal version vector %s',
+    (_what, status) => {
+      const node = nodeWithRumors().receive(a, status);
+      expect(node.takeSent()).toEqual([]);
+      expect(node.takeEvents('in-sync')).toEqual([{ kind: 'in-sync', with: a }]);
+    },
+  );
 
-  test('a Status that acknowledges the last rumor in flight emits an in-sync event and gets no reply', () => {
+  test('a node emits an in-sync event and does not reply when a Status packet acknowledges the last rumor in flight', () => {
     const node = new NodeHarness({ peers: [a], settings: { coin: 0 } }).publish('x');
     node.clear();
     expect(node.receive(a, vector('Me', 2)).takeSent()).toEqual([]);

@@ -26,17 +26,17 @@ import { encode, encodedSize } from '../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
 import { dropsOf, NodeHarness, peers, vector } from './node-harness.js';
 
-describe('simple mode', () => {
+describe('simple broadcast mode', () => {
   const [a, b, c] = peers(3) as [ReturnType<typeof peers>[0], ReturnType<typeof peers>[0], ReturnType<typeof peers>[0]];
   const simpleHarness = (settings = {}) => new NodeHarness({ simple: true, peers: [a, b, c], settings });
 
-  test("simple mode sends a published message to all peers with the node's name and address", () => {
+  test('a node in simple broadcast mode sends a published message to all peers, along with its name and address', () => {
     const sent = simpleHarness().publish('hi').takePackets('simple');
     expect(sent.map(({ to }) => to)).toEqual([a, b, c]);
     expect(sent.map((one) => one.packet)).toEqual(Array(3).fill(simple('Me', '10.0.0.1:5000', 'hi')));
   });
 
-  test('simple mode relays a message to all peers except the sender and rewrites the relay address', () => {
+  test('a node in simple broadcast mode relays a message to all peers except the sender and rewrites the relay address', () => {
     const sent = simpleHarness()
       .receive(b, simple('Ann', '10.0.0.1:9', 'hi'))
       .takePackets('simple');
@@ -44,7 +44,7 @@ describe('simple mode', () => {
     expect(sent.map((one) => one.packet)).toEqual(Array(2).fill(simple('Ann', '10.0.0.1:5000', 'hi')));
   });
 
-  test("simple mode reports a node's own returning message but does not relay or log it again", () => {
+  test('a node in simple broadcast mode reports its own message when it comes back, but does not relay or log it again', () => {
     const node = simpleHarness().publish('hi');
     node.clear();
     node.receive(b, simple('Me', '10.0.0.1:2', 'hi'));
@@ -53,7 +53,7 @@ describe('simple mode', () => {
     expect(node.log).toEqual(['Me 0 hi']);
   });
 
-  test('a node in simple mode never sends a Status', () => {
+  test('a node in simple broadcast mode never sends a Status packet', () => {
     const node = simpleHarness({ antiEntropy: 100 });
     node
       .receive(b, rumor('Ann', 1, 'x'))
@@ -62,7 +62,7 @@ describe('simple mode', () => {
     expect(node.wait(10_000).takeStatuses()).toEqual([]);
   });
 
-  test('nodes drop packets that belong to the other mode with reason wrong-mode', () => {
+  test("nodes in gossip mode and in simple broadcast mode drop each other's packets with the reason wrong-mode", () => {
     expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['wrong-mode', 'wrong-mode']);
     const gossiping = new NodeHarness({ peers: [a] }).receive(a, simple('Ann', '10.0.0.1:9', 'hi'));
     expect(dropsOf(gossiping)).toEqual(['wrong-mode']);
@@ -165,7 +165,7 @@ describe('custom strategies', () => {
     expect(textsOf(ring)).toEqual([['hi', 'there'], [], []]);
   });
 
-  test('a custom strategy is notified of rumors, duplicates and removed peers, whose state is then deleted', () => {
+  test('a custom strategy is notified of rumors, duplicates and removed peers, and its state for a removed peer is deleted', () => {
     const { create, views, calls } = spy();
     const { network, nodes } = openRing([create, create]);
     const [first, second] = views as [StrategyContext, StrategyContext];
@@ -321,8 +321,8 @@ describe('a flooding strategy', () => {
   );
 });
 
-describe('strategy messages', () => {
-  test('the first strategy message to an unknown peer needs no extra round trip or datagram', () => {
+describe('messages exchanged between custom strategies', () => {
+  test("a custom strategy's first message to an unknown peer needs no extra round trip or datagram", () => {
     const { create, views, calls } = spy();
     const ring = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [StrategyContext];
@@ -334,7 +334,7 @@ describe('strategy messages', () => {
     ]);
   });
 
-  test('further strategy messages are queued, up to a limit, until the peer announces its capabilities', () => {
+  test("a custom strategy's messages after the first are queued, up to a limit, until the peer announces its capabilities", () => {
     const { create, views, calls } = spy();
     const { network, nodes } = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [StrategyContext];
@@ -349,7 +349,7 @@ describe('strategy messages', () => {
     expect(calls).toEqual(Array.from({ length: 1 + LIMITS.pendingStrategyMessages }, () => message));
   });
 
-  test('strategy messages are not sent to nodes that run a different strategy', () => {
+  test("a custom strategy's messages are not sent to nodes that run a different strategy", () => {
     const { create, views, calls } = spy();
     const other: StrategyFactory = () => ({ onMessage: () => void calls.push(['other']) });
     const ring = openRing([create, other, undefined]);
@@ -374,7 +374,7 @@ describe('strategy messages', () => {
   test.each([
     ['for another strategy', strategyMessage(1, BYTES), 'wrong-mode'],
     ['that exceed the size limit', strategyMessage(1, new Uint8Array(1_025)), 'oversize'],
-  ])('a node drops strategy messages %s', (_, message, reason) => {
+  ])('a node drops messages from a custom strategy %s', (_, message, reason) => {
     const { create, calls } = spy();
     const { network, nodes } = openRing([create, undefined]);
     const drops: NodeEvent[] = [];
@@ -384,7 +384,7 @@ describe('strategy messages', () => {
     expect([calls, drops]).toMatchObject([[], [{ reason }, { reason }]]);
   });
 
-  test('a spoofed strategy message triggers at most one reply, which is never a strategy message', () => {
+  test('a spoofed message to a custom strategy triggers at most one reply, which never comes from the strategy itself', () => {
     const answer: StrategyFactory = (node) => ({
       onMessage(content, from) {
         const stored = node.rumor('n0', 1);
@@ -407,7 +407,7 @@ describe('strategy messages', () => {
     expect(received.length).toBeLessThanOrEqual(100);
   });
 
-  test('a strategy message to a newly connected peer is held until the peer answers a small, rate-limited Status', () => {
+  test("a custom strategy's message to a newly connected peer is queued until the peer answers a small, rate-limited Status packet", () => {
     const { create, views } = spy();
     const node = new NodeHarness({
       strategy: factoryFromFunction(create),

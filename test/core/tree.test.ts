@@ -55,7 +55,7 @@ function undecodablePackets(node: NodeHarness): readonly Packet[] {
 }
 
 describe('the tree strategy', () => {
-  test('an origin sends its first rumor to all neighbors and later rumors only to subscribers', () => {
+  test('with the tree strategy, an origin sends its first rumor to all neighbors and later rumors only to subscribed neighbors', () => {
     const node = treeNode(a, b, c);
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2', 'Me 1 to 3']);
     node
@@ -65,7 +65,7 @@ describe('the tree strategy', () => {
     expect(rumorsOf(node.publish('y'))).toEqual(['Me 2 to 1', 'Me 2 to 3']);
   });
 
-  test("a node sends only one tree entry if an origin's first rumor arrives while a request is queued", () => {
+  test("a node sends only one tree control entry if an origin's first rumor arrives while the request for it is still queued", () => {
     const node = treeNode(a).receive(a, treeEntry('Ann', 2));
     expect(sentEntries(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
   });
@@ -73,7 +73,7 @@ describe('the tree strategy', () => {
   // Only the first 15 entry queues (the parent's and 14 others) store their state in a bitmap, so test both sides of
   // that limit.
   test.each([1, 14, 15, 20])(
-    'a rumor is advertised once to the last of %i neighbors, unless that neighbor is up to date',
+    'the tree strategy advertises a rumor once to the last of %i neighbors, unless that neighbor is up to date',
     (count) => {
       const [parent, last] = [peer(99), peer(count)];
       const node = treeNode(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
@@ -89,7 +89,7 @@ describe('the tree strategy', () => {
     },
   );
 
-  test('a rumor is pushed to subscribers and advertised to other neighbors in a delayed batch', () => {
+  test('the tree strategy pushes a rumor to subscribed neighbors and advertises it to the others in a delayed batch', () => {
     const node = treeNode(a, b, c)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000);
@@ -114,12 +114,12 @@ describe('the tree strategy', () => {
     expect(deliverFirst('Bob', 6)).toEqual([]);
   });
 
-  test('a rumor is announced to all 100 neighbors if they may have no other source', () => {
+  test('the tree strategy announces a rumor to all 100 neighbors if they may have no other way to receive it', () => {
     const neighbors = peers(100);
     expect(reachedBy(treeNode(...neighbors).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
-  test('a rumor is announced to neighbors whose only known sources are in their own subtrees', () => {
+  test('the tree strategy announces a rumor to neighbors that are only known to receive rumors from their own subtrees', () => {
     const neighbors = peers(40);
     const node = treeNode(...neighbors);
     for (const each of neighbors)
@@ -137,7 +137,7 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.receive(a, treeEntry('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted from 1']);
   });
 
-  test('a node subscribes to a neighbor that sends a rumor together with its first tree entries', () => {
+  test('a node subscribes to a neighbor that sends a rumor together with its first tree control entries', () => {
     const node = new NodeHarness({
       strategy: BUILT_IN_STRATEGIES.tree,
       peers: [a],
@@ -148,7 +148,7 @@ describe('the tree strategy', () => {
     ).toEqual(['Ann 2 wanted from 1']);
   });
 
-  test('a node subscribes to the neighbor that delivered a rumor first and not to the second', () => {
+  test("a node subscribes to an origin's rumors through the neighbor that delivered a rumor first, not through a slower neighbor", () => {
     const node = treeNode(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, rumor('Ann', 1, 'x'));
@@ -157,7 +157,7 @@ describe('the tree strategy', () => {
     );
   });
 
-  test('a node subscribes to the fastest of 100 neighbors', () => {
+  test('a node picks the fastest of 100 neighbors as its parent in the broadcast tree', () => {
     const neighbors = peers(100);
     const node = treeNode(...neighbors)
       .wait(1_000)
@@ -170,7 +170,7 @@ describe('the tree strategy', () => {
   });
 
   test.each([2, 50])(
-    'a node subscribes to the last of %i neighbors as soon as that neighbor would have been faster',
+    'a node subscribes to the last of %i neighbors in the broadcast tree as soon as that neighbor would have been faster',
     (count) => {
       const node = treeNode(...peers(count))
         .wait(1_000)
@@ -183,7 +183,7 @@ describe('the tree strategy', () => {
     },
   );
 
-  test('a node subscribes to a neighbor that supports trees even if a neighbor without tree support was faster', () => {
+  test('a node picks a parent that supports the tree strategy even if a neighbor without that support was faster', () => {
     const node = treeNode(a)
       .receive(b, status([]), rumor('Ann', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
@@ -204,13 +204,13 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
   });
 
-  test("a node acknowledges a burst of rumors immediately so that the sender's window does not fill up", () => {
+  test("a node acknowledges a burst of rumors immediately so that the sender's send window does not fill up", () => {
     const node = treeNode(a, b);
     node.receive(a, ...Array.from({ length: 150 }, (_, index) => rumor('Ann', index + 1, 'x')));
     expect(sentEntries(node)).toContain('Ann 151 wanted from 1');
   });
 
-  test('a node subscribes to two neighbors that alternate in delivering rumors, but only to one under load', () => {
+  test('a node subscribes to both of two neighbors that take turns delivering rumors first, but to only one under heavy load', () => {
     const deliverAlternately = (every: number) => {
       const node = treeNode(a, b);
       for (let id = 1; id <= 100; id++) node.receive(id % 2 === 0 ? a : b, rumor('Ann', id, 'x')).wait(every);
@@ -225,7 +225,7 @@ describe('the tree strategy', () => {
     expect(new Set(deliverAlternately(0).map((entry) => entry.at(-1))).size).toBe(1);
   });
 
-  test('a node under load pushes rumors to a former parent that has since subscribed', () => {
+  test('a node under heavy load pushes rumors to its former tree parent once that parent has subscribed to it', () => {
     const node = treeNode(a, b, c);
     for (let id = 1; id <= 100; id++) node.receive(a, rumor('Ann', id, 'x'));
     node
@@ -248,7 +248,7 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.wait(1_000))).toEqual(['Me 2 advertised to 1']);
   });
 
-  test('a new subscriber receives rumors starting at its first missing ID', () => {
+  test('a neighbor that subscribes to an origin receives rumors starting from the first ID that it is missing', () => {
     const node = treeNode(a, b).publish('x', 'y').receive(a, treeEntry('Me', 3)).wait(2_000).clear();
     expect(rumorsOf(node.receive(b, treeEntry('Me', 2, true)))).toEqual(['Me 2 to 2']);
   });
@@ -263,14 +263,14 @@ describe('the tree strategy', () => {
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
   });
 
-  test('a peer without tree support receives rumors by mongering and is acknowledged with a Status', () => {
+  test('a peer that does not support the tree strategy receives rumors by mongering and is acknowledged with Status packets', () => {
     const node = treeNode(a).receive(b, status([])).clear();
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2']);
     expect(node.receive(b, rumor('Bob', 1, 'x')).takeStatuses()).toMatchObject([{ to: b }]);
   });
 });
 
-test('tree entries remain decodable after an origin has been silent for 100 days', () => {
+test('tree control entries can still be decoded after an origin has been silent for 100 days', () => {
   const node = treeNode(a)
     .receive(a, rumor('Ann', 1, 'x'))
     .wait(100 * 24 * 3_600_000)
@@ -281,7 +281,7 @@ test('tree entries remain decodable after an origin has been silent for 100 days
 });
 
 describe('removing a neighbor from a tree', () => {
-  test('a removed neighbor stops being the parent even if it never sent tree entries', () => {
+  test("a removed neighbor stops being the node's tree parent even if it never sent tree control entries", () => {
     const node = treeNode(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000);
@@ -324,7 +324,7 @@ describe('malicious neighbors in a tree', () => {
     expect(node.node.vector()).toEqual([]);
   });
 
-  test('a node flushes its queue of tree entries early if a neighbor keeps causing entries to be added and canceled', () => {
+  test('a node flushes its queue of tree control entries early if a neighbor keeps causing entries to be added and canceled', () => {
     const node = treeNode(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
       .clear();
@@ -332,7 +332,7 @@ describe('malicious neighbors in a tree', () => {
     expect(sentEntries(node.receive(a, TREE_SUPPORT))).toContain('Ann 2 advertised to 1');
   });
 
-  test('a flood of fake origins does not prevent requests to honest neighbors', () => {
+  test('a flood of fake origins does not stop a node from requesting rumors from honest neighbors', () => {
     const node = treeNode(a, b).receive(b, rumor('Ann', 1, 'x'));
     const fakeEntries = Array.from({ length: 5_000 }, (_, at) => ({
       origin: `x${at}`,
@@ -352,7 +352,7 @@ describe('malicious neighbors in a tree', () => {
     expect(undecodablePackets(node)).toEqual([]);
   });
 
-  test('a neighbor that claims to be faster replaces the parent only after it delivers a rumor first', () => {
+  test("a neighbor that claims to be faster becomes the node's tree parent only after it is the first to deliver a rumor", () => {
     const node = treeNode(a, b).receive(b, rumor('Ann', 1, 'x'));
     const entries: string[] = [];
     for (let id = 2; id < 12; id++) {

@@ -19,7 +19,7 @@ async function stormWithDisks(seed: number): ReturnType<typeof storm> {
 }
 
 describe('a ten-node network under random network and disk faults', () => {
-  test('nodes lose no acknowledged message and never reuse an ID or log offset', async () => {
+  test('under random network and disk faults, nodes lose no acknowledged message and never reuse a rumor ID or log offset', async () => {
     for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replayHint(seed)).toEqual([]);
   });
 

@@ -23,7 +23,7 @@ function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, q
 }
 
 describe('push-pull', () => {
-  test('push-pull reaches all nodes within one round of the predicted log3 n + log2 ln n rounds', async () => {
+  test('push-pull gossip reaches all n nodes within one round of the predicted log3(n) + log2(ln n) rounds', async () => {
     const { residue, last } = meansOf(await loadExampleStrategy('push-pull.ts'), 100, 5, 3);
     expect(residue).toBe(0);
     expect(Math.abs(last - pushPullRounds(100))).toBeLessThan(1);
@@ -33,7 +33,7 @@ describe('push-pull', () => {
 // The tolerances are at least two standard deviations of the mean of five runs. The seeds are fixed.
 inThoroughMode(() =>
   test.each(DEMERS_COUNTER.slice(1, 2))(
-    'the feedback and counter strategy with k = $k reproduces the residue, traffic and delay in table 1 of Demers et al.',
+    'rumor mongering with feedback and a counter (k = $k) reproduces the residue, traffic and delay in table 1 of Demers et al.',
     async ({ k, ...published }) => {
       const measured = meansOf(await loadExampleStrategy(`counter.ts?k=${k}`), 1_000, 5, 12);
       expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01);
@@ -105,7 +105,7 @@ async function runExample(name: string, ...changes: readonly string[]): Promise<
 }
 
 describe('the pull strategy with a counter', () => {
-  test('the pull strategy has the same residue and traffic with 70 ms rounds as with 1,000 ms rounds', async () => {
+  test('the pull strategy leaves as many nodes unreached and sends as much traffic with 70 ms rounds as with 1,000 ms rounds', async () => {
     const [short, long] = await Promise.all(
       [70, 1_000].map((cycle) =>
         runExample(
@@ -140,7 +140,7 @@ describe('HyParView', () => {
 });
 
 describe('the peer sampling service', () => {
-  test('peer sampling has the in-degree variance of a random graph with swapping, and a much higher variance without swapping or healing', async () => {
+  test('peer sampling with swapping has the in-degree variance of a random graph, and the variance is much higher without swapping or healing', async () => {
     const [swapper, neither] = await Promise.all(
       [15, 0].map((swapper) => runExample('peer-sampling.yaml', 'nodes=200', 'end=30s', `.swapper=${swapper}`)),
     );

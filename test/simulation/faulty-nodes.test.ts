@@ -180,17 +180,20 @@ function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, ro
 }
 
 describe('TrafficChecker with one faulty node', () => {
-  test.each(BUGS)('reports %s, and blames only the faulty node, if a node %s', (requirement, _description, make) => {
-    const { all: violations } = runWithBug(make, ROUNDS[requirement] ?? 20);
-    const shown = formatViolations(violations).join('\n');
-    const found = violations.find((violation) => violation.requirement === requirement);
-    const ofOthers = violations.filter(({ node }) => node !== FAULTY_NODE);
-    expect(found, shown).toBeDefined();
-    expect(ofOthers, shown).toEqual([]);
-    expect(found?.evidence.length).toBeGreaterThan(0);
-  });
+  test.each(BUGS)(
+    'TrafficChecker reports a protocol violation (requirement %s) and blames only the faulty node if that node %s',
+    (requirement, _description, make) => {
+      const { all: violations } = runWithBug(make, ROUNDS[requirement] ?? 20);
+      const shown = formatViolations(violations).join('\n');
+      const found = violations.find((violation) => violation.requirement === requirement);
+      const ofOthers = violations.filter(({ node }) => node !== FAULTY_NODE);
+      expect(found, shown).toBeDefined();
+      expect(ofOthers, shown).toEqual([]);
+      expect(found?.evidence.length).toBeGreaterThan(0);
+    },
+  );
 
-  test('reports no violations if no bug is injected', () => {
+  test('TrafficChecker reports no violations if no bug is injected', () => {
     const { all: violations, checked: seen } = runWithBug(undefined, 20);
     expect(formatViolations(violations)).toEqual([]);
     expect([...seen.keys()]).toEqual(expect.arrayContaining(['G1', 'G2', 'G3', 'G5', 'G10', 'R6', 'I6', 'A1']));

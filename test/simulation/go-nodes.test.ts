@@ -19,7 +19,7 @@ const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
 );
 
 describe('the largest version vector that a Go node can send', () => {
-  test('a course node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', () => {
+  test('an emulated Go node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', () => {
     const network = new MemoryNetwork(1);
     const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: 1 } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
@@ -35,7 +35,7 @@ describe('the largest version vector that a Go node can send', () => {
   });
 
   test.each(EXTENSIONS)(
-    'a Peerster node delivers rumors from 400 origins to a course node, and the network then becomes idle (extensions $extensions)',
+    'a Peerster node delivers rumors from 400 origins to an emulated Go node, and the network then becomes idle (extensions: $extensions)',
     ({ extensions }) => {
       const network = new MemoryNetwork(1);
       const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
@@ -61,7 +61,7 @@ function expectQuiet(network: MemoryNetwork, ours: MemoryNode, go: GoNode): void
 }
 
 describe.each(EXTENSIONS)('a burst of 5,000 messages (extensions $extensions)', ({ extensions }) => {
-  test('a ring that includes a course node delivers the whole burst with fewer than 1.5 datagrams per delivery', () => {
+  test('a ring that includes an emulated Go node delivers a burst of 5,000 messages with fewer than 1.5 datagrams per delivery', () => {
     const network = new MemoryNetwork(1);
     const size = 6;
     const peersOf = (index: number) => [(index + 1) % size, (index + size - 1) % size];

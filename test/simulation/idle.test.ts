@@ -70,7 +70,7 @@ describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (
     expect(rate).toBeGreaterThan(0);
   });
 
-  test('nodes converge within 20 s after a partition during which 2,000 origins published', () => {
+  test('nodes converge within 20 s after a partition during which 2,000 origins published rumors', () => {
     const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
     injectRumors(network, nodes[0] as MemoryNode, 2, 0, 1_000);
     injectRumors(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);

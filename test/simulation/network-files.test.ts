@@ -20,7 +20,7 @@ const LARGE =
   /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
 
 test.each(sampleUnlessThorough(FILES, (name) => !LARGE.test(name)))(
-  'example %s passes its assertions and matches its recorded digest',
+  'the example network %s passes its assertions and reproduces the recorded hash of its run',
   async (file) => {
     const { lines } = await runCommand(
       'network',

@@ -21,7 +21,7 @@ const WIRES = [
 ];
 
 /** Regression tests for bugs that crash or slow down networks of reference nodes. See docs/reference/protocol.md, B. */
-describe.each(WIRES)('known bugs of the reference node, with $wire', ({ extensions }) => {
+describe.each(WIRES)('known bugs of the reference implementation, with $wire', ({ extensions }) => {
   test('three nodes that each send one route rumor per second stay below 60 datagrams per second', () => {
     const network = new MemoryNetwork(1);
     const nodes = ring(network, 3, { extensions, routeRumorInterval: 1_000 });
@@ -31,7 +31,7 @@ describe.each(WIRES)('known bugs of the reference node, with $wire', ({ extensio
     expect(rate(network, nodes, 60)).toBeLessThan(60);
   });
 
-  test("a reference node's route rumors, which reuse one ID, do not cause a packet storm", () => {
+  test('route rumors from the reference implementation, which all reuse one ID, do not cause a packet storm', () => {
     const network = new MemoryNetwork(1);
     const reference = new GoNode(network, { name: 'ref', index: 2, peers: [0, 1], reference: true, routeEvery: 1_000 });
     const nodes = [0, 1].map((index) =>

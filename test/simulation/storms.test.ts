@@ -13,7 +13,7 @@ const RUNS = [
 
 describe('networks under packet loss, duplication, reordering, partitions, churn and crashes', () => {
   test.each(sampleUnlessThorough(RUNS, ({ name, isSigned }) => isSigned === (name === 'tree')))(
-    'every surviving rumor reaches all running nodes once and in order, and the run is deterministic ($name, signed: $isSigned)',
+    'every rumor that survives the crashes reaches all running nodes once and in order, and the run is deterministic ($name, signed: $isSigned)',
     async ({ isSigned, ...run }) => {
       const strategy = await findStrategy(run.name);
       const digests = new Set<string>();

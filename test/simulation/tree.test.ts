@@ -31,7 +31,7 @@ describe('tree strategy', () => {
   const runs = seeds(2).map((seed) => simulateSmallNetwork(seed));
   const texts = runs.flatMap((run) => run.messages);
 
-  test("after an origin's first three messages, rumors follow shortest paths with almost no duplicates", () => {
+  test("the tree strategy sends rumors along shortest paths with almost no duplicates after an origin's first three messages", () => {
     const later = texts.filter(({ number }) => number > 3);
     expect(quantile(latencyStretch(later), 0.99)).toBeLessThanOrEqual(1.02);
     expect(copiesPerDelivery(later)).toBeLessThanOrEqual(1.05);
@@ -75,7 +75,7 @@ test.each([
   { role: 'the hub', publisher: 0 },
   { role: 'a leaf', publisher: 1 },
 ])(
-  'a single message from $role reaches all nodes of a star within 3 s, although most leaves have no configured peers',
+  'a single message from $role reaches all nodes of a star topology within 3 s, although most leaves have no configured peers',
   ({ publisher }) => {
     const network = new MemoryNetwork(1, { delay: { min: 10, max: 30 } });
     const neighbors = Array.from({ length: 20 }, (_, at) => at + 1);

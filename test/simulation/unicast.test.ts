@@ -18,7 +18,7 @@ describe('routing, private messages and searches under packet loss, duplication,
     expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 5 ? messages.sent / 10 : 0);
   });
 
-  test('a unicast run has the same digest whether packets are passed as objects or encoded and decoded', () => {
+  test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', () => {
     // The third seed produces the fewest packets.
     const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
     expect(digestOf(seed, true), replayHint(seed)).toBe(digestOf(seed, false));

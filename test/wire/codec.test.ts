@@ -64,8 +64,8 @@ function expectAscending(fields: readonly ExplainedField[]): void {
   for (const { value } of fields) if ('message' in value) expectAscending(value.fields);
 }
 
-describe('encoding of chunk maps', () => {
-  test('encode writes an empty chunk map, as the Go codec does', () => {
+describe('encoding of the chunk lists in search results', () => {
+  test('encode writes the chunk list of a search result even if the list is empty, as the Go codec does', () => {
     const reply = searchReply('', '', 0, [searchResult('f', new Uint8Array(0), [], 1)]);
     expect(toHex(encode(reply, 'course'))).toContain('1a002001');
   });
@@ -102,11 +102,11 @@ const packets = encodeVectors.filter((vector) => Object.keys(vector.value).lengt
 const notPackets = encodeVectors.filter((vector) => Object.keys(vector.value).length !== 1);
 
 describe('Go codec test vectors', () => {
-  test('the vector file contains the expected number of vectors', () => {
+  test('the file of Go codec test vectors contains the expected number of test cases', () => {
     expect([packets.length, notPackets.length, decodeVectors.length]).toEqual([20, 2, 7]);
   });
 
-  test.each(packets)('the codec decodes and re-encodes the Go vector $name exactly', (vector) => {
+  test.each(packets)('the codec decodes and re-encodes the Go test vector $name byte for byte', (vector) => {
     const packet = decode(fromHex(vector.hex), dialectOf(vector));
     if (typeof packet === 'string') throw new Error(packet);
     expect(toGoValue(packet, dialectOf(vector))).toEqual(vector.value);
@@ -114,12 +114,15 @@ describe('Go codec test vectors', () => {
     expect(encodedSize(packet)).toBe(vector.hex.length / 2);
   });
 
-  test.each(notPackets)('decode rejects the Go vector $name, which does not contain exactly one message', (vector) => {
-    expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('bad-message-count');
-  });
+  test.each(notPackets)(
+    'decode rejects the Go test vector $name, which does not contain exactly one message',
+    (vector) => {
+      expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('bad-message-count');
+    },
+  );
 
   test.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))(
-    'decode returns the same value as the Go codec for $name',
+    'decode returns the same value as the Go codec for the test vector $name',
     (vector) => {
       const packet = decode(fromHex(vector.hex), dialectOf(vector));
       if (typeof packet === 'string') throw new Error(packet);
@@ -128,16 +131,16 @@ describe('Go codec test vectors', () => {
   );
 
   test.each(decodeVectors.filter((vector) => vector.go_codec.error !== ''))(
-    'decode rejects $name as malformed, as the Go codec does',
+    'decode rejects the test vector $name as malformed, as the Go codec does',
     (vector) => {
       expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('malformed');
     },
   );
 });
 
-describe('extension test vectors', () => {
+describe('test vectors for protocol extensions', () => {
   test.each(extensionVectors)(
-    'the codec decodes and re-encodes the extension vector $name exactly',
+    'the codec decodes and re-encodes the protocol extension test vector $name byte for byte',
     ({ hex, value }) => {
       const packet = decode(fromHex(hex), 'course');
       if (typeof packet === 'string') throw new Error(packet);

@@ -18,7 +18,7 @@ describe('decoding of datagrams', () => {
     expect(read('12080a014110011a0178 1a00')).toBe('bad-message-count'));
   test('decode rejects a datagram that contains the same message twice', () =>
     expect(read('1a00 1a00')).toBe('bad-message-count'));
-  test('decode rejects a datagram with both a message and a bundle', () =>
+  test('decode rejects a datagram that contains both a single message and a bundle of messages', () =>
     expect(read('1a00 820100')).toBe('bad-message-count'));
   test('decode reports packet types from other years of the EPFL course as unknown-kind', () => {
     expect(read('4a00')).toBe('unknown-kind');
@@ -110,38 +110,38 @@ describe('decoding of integers', () => {
     expect(read('58ffffffffffffffffff01')).toBe('unknown-kind'));
 });
 
-describe('decoding of chunk maps', () => {
+describe('decoding of the chunk lists in search results', () => {
   const maps = (result: string) => {
     const packet = read(field('42', field('22', result)));
     return typeof packet === 'object' && packet.kind === 'searchReply'
       ? packet.results.map((result) => result.chunkMap)
       : packet;
   };
-  test('decode concatenates a packed chunk map that is split across several fields', () => {
+  test('decode concatenates a packed list of chunk numbers that is split across several fields', () => {
     expect(maps('1a03010203')).toEqual([[1, 2, 3]]);
     expect(maps('1a020102 1a020304')).toEqual([[1, 2, 3, 4]]);
   });
-  test('decode accepts unpacked and partly packed chunk maps', () => {
+  test('decode accepts unpacked and partly packed lists of chunk numbers', () => {
     expect(maps('1801 1802 1803')).toEqual([[1, 2, 3]]);
     expect(maps('1801 1a020203')).toEqual([[1, 2, 3]]);
   });
-  test('decode rejects a packed chunk map that ends in the middle of a varint', () =>
+  test('decode rejects a packed list of chunk numbers that ends in the middle of a varint', () =>
     expect(maps('1a0180 01')).toBe('malformed'));
 });
 
 describe('decoding of Status packets', () => {
-  test('decode distinguishes an absent route field from an empty one', () => {
+  test('decode distinguishes an absent route field in a Status packet from an empty route field', () => {
     expect(read('1a00')).toEqual(status([]));
     expect(read('1a021200')).toEqual(status([], ALL_ORIGINS, 0, ''));
   });
-  test('decode reads the capabilities, range and listed fields of a Status', () => {
+  test('decode reads the "capabilities", "range" and "listed" fields of a Status packet', () => {
     expect(read('1a03 800101')).toEqual(status([], ALL_ORIGINS, 1));
     expect(read(field('1a', '8a0106 0a0141 120142'))).toEqual(status([], { kind: 'range', after: 'A', upTo: 'B' }));
     expect(read(field('1a', '8a0103 0a0141'))).toEqual(status([], { kind: 'range', after: 'A', upTo: undefined }));
     expect(read('1a03 900101')).toEqual(status([], LISTED_ORIGINS));
     expect(read('1a03 900100')).toEqual(status([]));
   });
-  test('decode rejects a Status with both a range and the listed flag', () =>
+  test('decode rejects a Status packet that has both a range and the "listed" flag', () =>
     expect(read(field('1a', '8a0100 900101'))).toBe('bad-status'));
 });
 
@@ -181,7 +181,7 @@ describe('decoding of rumors', () => {
     expect(read('120b0a014110011a04efbbbf41')).toEqual(rumor('A', 1, '\ufeffA'));
   });
 
-  test('decode keeps raw bytes only for the non-canonical rumors in a bundle', () => {
+  test('decode keeps the raw bytes of a bundled rumor only if the rumor is not canonically encoded', () => {
     const other = field('0a', '1001 0a0141 1a03486579');
     const own = field('0a', '0a0142 1001 1a0158');
     const hex = field('8201', other, own);

@@ -90,7 +90,7 @@ test.each([
   ['a leading unknown field', UNKNOWN_FIELD + RUMOR],
   ['an overlong length', `128800${RUMOR.slice(4)}`],
 ])(
-  'SendQueue forwards only the canonical rumor from a datagram with %s, re-encoding it only if necessary',
+  'SendQueue forwards just the rumor, in canonical encoding, from a datagram with %s, and re-encodes it only if necessary',
   (_, hex) => {
     const [received, sent] = [fromHex(hex), [] as Uint8Array[]];
     const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters());
@@ -119,7 +119,7 @@ test('a node counts invalid and self-addressed datagrams by drop reason and does
   expect([node.texts(), node.node.listPeers().map(({ peer }) => peer)]).toEqual([['hello'], [network.peer(2)]]);
 });
 
-test('a node translates private messages between the course and reference dialects', () => {
+test('a node translates private messages between the wire formats of the EPFL course and the reference implementation', () => {
   const { openPeer } = openNode();
   const [course, reference] = [openPeer(1, 'course'), openPeer(2, 'reference')];
   reference.send(status([], ALL_ORIGINS, 0, ''), rumor('R', 1, ''));
@@ -141,7 +141,7 @@ test('a node replies to a search with its matching files and one-based chunk num
   expect(peer.received).toContainEqual(searchReply('A', 'S', 9, [found]));
 });
 
-test('SendQueue sends file blocks immediately and other packets in order on flush', () => {
+test('SendQueue sends file blocks immediately, and sends other packets in order when it is flushed', () => {
   const sent: unknown[] = [];
   const queue = new SendQueue({ send: (bytes) => sent.push(decode(bytes, 'course')) }, new PacketCounters());
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));

@@ -30,7 +30,7 @@ describe('explain', () => {
     ]);
   });
 
-  test('explain returns the fields of a datagram as structured data', () => {
+  test('explain() returns the fields of a datagram as structured data', () => {
     const name = {
       offset: 2,
       bytes: 3,
@@ -78,7 +78,7 @@ describe('explain', () => {
     expect(lines('58ffffffffffffffffff01').join('\n')).toContain('18446744073709551615 (skipped)');
   });
 
-  test('explain names the fields of a private message according to the dialect', () => {
+  test("explain() names the fields of a private message according to the sender's wire format", () => {
     const bytes = encode(privateMessage('A', 0, 'hi', 'B', 9), 'reference');
     expect(formatExplanation(explain(bytes, 'reference')).join('\n')).toMatch(/3 destination +bytes +"B"/);
     expect(formatExplanation(explain(bytes, 'course')).join('\n')).toMatch(/3 text +bytes +"B"/);
@@ -87,7 +87,7 @@ describe('explain', () => {
 
 describe('dialect detection', () => {
   const dialect = (hex: string) => lines(hex).at(-2);
-  test('explain detects the reference dialect from field 2 of a Status, even if the field is empty', () => {
+  test("explain() recognizes the reference implementation's wire format from field 2 of a Status packet, even if the field is empty", () => {
     expect(dialect('1a021200')).toBe('dialect: reference (the Status has field 2)');
     expect(dialect('1a00')).toBe('dialect: course (the Status has no field 2)');
     expect(dialect('1a03800101')).toBe('dialect: course, with extensions (capabilities 1)');
@@ -112,7 +112,7 @@ describe('explanation of dropped datagrams', () => {
     ['12021001', 'dropped: bad-name: a name must be 1 to 255 bytes long'],
   ])('formatExplanation reports the drop reason for datagram "%s"', (hex, line) => expect(verdict(hex)).toBe(line));
 
-  test('explain does not parse the fields of an oversize datagram', () => {
+  test('explain() does not parse the fields of an oversized datagram', () => {
     expect(explain(new Uint8Array(65_508), 'course')).toMatchObject({
       fields: [],
       disposition: { reason: 'oversize' },
@@ -121,7 +121,7 @@ describe('explanation of dropped datagrams', () => {
 });
 
 describe('consistency of explain with the node and the codec', () => {
-  test('explain predicts the same drop reasons as a real node', () => {
+  test('explain() predicts the same reasons for dropping datagrams as a real node reports', () => {
     for (const packet of [
       rumor('A', 0, 'x'),
       rumor('', 1, 'x'),
@@ -137,7 +137,7 @@ describe('consistency of explain with the node and the codec', () => {
     }
   });
 
-  test('explain reports an error offset for exactly the datagrams that decode rejects as malformed', () => {
+  test('explain() reports an error offset for exactly the datagrams that decode rejects as malformed', () => {
     const random = new Random(7);
     const contradictions: string[] = [];
     for (let i = 0; i < 5_000; i++) {
@@ -153,7 +153,7 @@ describe('consistency of explain with the node and the codec', () => {
 });
 
 describe('GOSSIP_SCHEMA', () => {
-  test('the schema table has the same field names and numbers as gossip.proto', () => {
+  test('GOSSIP_SCHEMA has the same field names and numbers as gossip.proto', () => {
     const proto = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
     const messages = [...proto.matchAll(/^message (\w+) \{\n(.*?)^\}/gms)].map(([, name, body]) => [
       name,

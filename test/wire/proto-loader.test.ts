@@ -57,10 +57,13 @@ describe('the UDP codec and @grpc/proto-loader', () => {
   });
 
   // The random packets contain no signatures and no address validation fields.
-  test.each(extensionVectors)('the codec and proto-loader agree on the extension vector $name', (vector) => {
-    const packet = decode(fromHex(vector.hex), 'course');
-    if (typeof packet === 'string') throw new Error(`the codec dropped the vector: ${packet}`);
-    expectLoaderToDecode(packet, 'course');
-    expectCodecToDecode(packet, 'course');
-  });
+  test.each(extensionVectors)(
+    'the codec and proto-loader agree on the protocol extension test vector $name',
+    (vector) => {
+      const packet = decode(fromHex(vector.hex), 'course');
+      if (typeof packet === 'string') throw new Error(`the codec dropped the vector: ${packet}`);
+      expectLoaderToDecode(packet, 'course');
+      expectCodecToDecode(packet, 'course');
+    },
+  );
 });

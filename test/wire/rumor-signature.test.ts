@@ -29,11 +29,14 @@ function vector(name: string): Rumor & { readonly raw: Uint8Array } {
 describe('signed rumor test vectors', () => {
   const [first, next] = [vector('extension.rumor.signed'), vector('extension.rumor.signed.next')];
 
-  test.each([first, next])('signed rumor $id has a valid Ed25519 signature and survives re-encoding', (signed) => {
-    const { key } = readRumorSignature(signed) ?? { key: new Uint8Array(0) };
-    expect(verifyEd25519(signedBytes(signed.raw), signatureBytes(signed.raw), key)).toBe(true);
-    expect(decode(encode(signed, 'course'), 'course')).toEqual(signed);
-  });
+  test.each([first, next])(
+    'the test vector for signed rumor $id has a valid Ed25519 signature and is unchanged by re-encoding',
+    (signed) => {
+      const { key } = readRumorSignature(signed) ?? { key: new Uint8Array(0) };
+      expect(verifyEd25519(signedBytes(signed.raw), signatureBytes(signed.raw), key)).toBe(true);
+      expect(decode(encode(signed, 'course'), 'course')).toEqual(signed);
+    },
+  );
 
   test('a signed rumor refers to the previous message even if a route rumor was published in between', () => {
     expect(readRumorSignature(next)).toMatchObject({ runId: 300, previousId: 1, previousHash: sha256(first.raw) });

@@ -146,7 +146,7 @@ test('a watch fails with UNAUTHENTICATED when its token is revoked', async () =>
   expect(await alice.next()).toMatchObject({ event: { $case: 'batch' } });
 });
 
-test('AccessControl uses one timer for all calls and stops it after the last call ends', () => {
+test('AccessControl rechecks the credentials of all open calls with one timer, which stops after the last call ends', () => {
   const tokenFile = makeTokenFile('secret');
   const access = new AccessControl(false, new TokenFile(tokenFile));
   vi.useFakeTimers();

@@ -113,7 +113,7 @@ describe('EmbeddedNode.files', () => {
     });
   });
 
-  test('a restarted node serves its stored chunks to peers even if its file API has not been used yet', async () => {
+  test('a restarted node serves its stored chunks to peers even before its file API is first used', async () => {
     const directories = { data: join(directory, 'data') };
     const first = await start('A', { directories });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));
@@ -127,7 +127,7 @@ describe('EmbeddedNode.files', () => {
     });
   });
 
-  test('share accepts a path in another Unicode normalization form, but prefers an exact match', async () => {
+  test('files.share accepts a path in another Unicode normalization form, but prefers an exact match', async () => {
     const node = await start('A');
     mkdirSync(join(directory, 'shared', 'e\u0301te\u0301'), { recursive: true });
     writeFileSync(join(directory, 'shared', 'e\u0301te\u0301', 'Rene\u0301'), 'NFD');

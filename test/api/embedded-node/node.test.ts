@@ -18,7 +18,7 @@ describe('EmbeddedNode', () => {
     expect(node.peers()).toEqual([]);
   });
 
-  test('a node uses the tree strategy by default and rejects mongering-only settings', async () => {
+  test('an embedded node uses the tree strategy by default and rejects settings that apply only to rumor mongering', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     let coins = 0;
@@ -212,7 +212,7 @@ describe('EmbeddedNode', () => {
     expect((await rejectionOf(node.addPeer('nowhere'))).reason).toBe('INVALID_ADDRESS');
   });
 
-  test('onEvent and onOutput notify their listeners until they are removed', async () => {
+  test('onEvent and onOutput call a listener until the listener is removed', async () => {
     const node = await startNode('A');
     const kinds: string[] = [];
     const lines: string[] = [];
@@ -224,7 +224,7 @@ describe('EmbeddedNode', () => {
     expect(lines).toEqual(['CLIENT MESSAGE hello\nPEERS\n']);
   });
 
-  test('EmbeddedNode.open rejects a public API address without the insecure option and releases the gossip port', async () => {
+  test('EmbeddedNode.open rejects a public API address unless the insecure option is set, and releases the gossip port', async () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();

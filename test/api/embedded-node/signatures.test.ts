@@ -49,7 +49,7 @@ describe('Ed25519 signatures', () => {
     expect(readFileSync(path, 'utf8')).toBe(pem);
   });
 
-  test('a node signs messages in batches only if losing its log also means losing its signing key', () => {
+  test('a node shares one signature among several messages only if it cannot lose its log without also losing its signing key', () => {
     const firstRun = {
       directory: mkdtempSync(join(directory, 'first-')),
       signingKey: undefined,

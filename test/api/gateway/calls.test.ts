@@ -60,7 +60,7 @@ test.each([
     { filter: { kind: 'rumor' } },
     'filter.kind: unknown MessageKind value "rumor"; valid values: MESSAGE_KIND_UNSPECIFIED, ',
   ],
-])('the error for an invalid %s request describes the valid input', async (method, request, message) => {
+])('the error for an invalid %s request describes what valid input looks like', async (method, request, message) => {
   const { web } = await startWebServer();
   const { status, text } = await call(web.url, method, request);
   expect([status, JSON.parse(text).message]).toEqual([400, expect.stringContaining(message)]);
@@ -182,7 +182,7 @@ test.each(FOREIGN_HOSTS)(
   },
 );
 
-test('the web server rejects a cross-origin call with an error in the protocol of the request', async () => {
+test('the web server rejects a cross-origin call and formats the error for the protocol that the caller used', async () => {
   const { web } = await startWebServer();
   const message = expect.stringContaining('cross-origin requests from http://other.example are not allowed');
   const headers = { origin: 'http://other.example' };
@@ -250,7 +250,7 @@ test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'nu
   },
 );
 
-test('another site can link to the web UI but cannot load files', async () => {
+test('the web server lets other websites link to the web UI but rejects their requests for shared files', async () => {
   const { web } = await startWebServer();
   for (const site of ['cross-site', 'same-site']) {
     const headers = { 'sec-fetch-site': site };
@@ -267,7 +267,7 @@ function makePagePath(): string {
   return join(directory, 'page.html');
 }
 
-test('the web server serves the web UI at the root path with any query, and supports gzip', async () => {
+test('the web server serves the web UI at the root path regardless of the query string, and supports gzip', async () => {
   const page = makePagePath();
   writeFileSync(page, HTML);
   const { web } = await startWebServer(undefined, { page });

@@ -39,7 +39,7 @@ test('protocol detection waits for more bytes when the first byte is ambiguous',
   socket.destroy();
 });
 
-test('the web server uses a separate port on request, or if the gRPC port cannot be shared', async () => {
+test('the web server listens on a separate port if configured to, or if the gRPC port cannot be shared', async () => {
   const apart = await startWebServer(undefined, { port: 0 });
   expect(apart.web.url).not.toContain(apart.server.address);
   expect((await call(apart.web.url, 'GetNode')).status).toBe(200);
@@ -52,7 +52,7 @@ test('the web server uses a separate port on request, or if the gRPC port cannot
 });
 
 test.each(['WatchRumors', 'AwaitRumors'])(
-  'closing the node fails %s with CLOSED and closes all connections',
+  '%s fails with CLOSED when the node closes, and all connections are closed',
   async (method) => {
     const { client, control, server, web } = await startWebServer();
     const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
@@ -84,7 +84,7 @@ test('a client that stops reading a stream does not prevent the server from clos
   await ended;
 });
 
-test('the connection limit evicts idle connections, whether or not their protocol is known', async () => {
+test('the server evicts idle connections at the connection limit, even if their protocol has not been detected yet', async () => {
   const http = createHttpServer((_, response) => response.end('from HTTP'));
   const grpc = createServer((socket) => socket.resume().end('from gRPC')).listen(0, '127.0.0.1');
   await once(grpc, 'listening');
@@ -115,7 +115,7 @@ async function openHttp(url: string): Promise<Socket> {
   return socket;
 }
 
-test('the connection limit rejects a new connection if all connections have an active call', async () => {
+test('the server rejects a new connection at the connection limit if every connection has an active call', async () => {
   const http = createHttpServer(
     (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
   );
@@ -136,7 +136,7 @@ test('the connection limit rejects a new connection if all connections have an a
   http.close();
 });
 
-test('the connection limit can evict a gRPC connection after its last call ends', async () => {
+test("the server can evict a gRPC connection at the connection limit once the connection's last call has ended", async () => {
   const server = createHttp2Server().listen(0, '127.0.0.1');
   await once(server, 'listening');
   new ConnectionLimit(2).watchGrpc(server);

@@ -62,7 +62,7 @@ test.each([
   expect(decodeURIComponent(sent)).toBe(name);
 });
 
-test('the gateway explains rejected uploads and downloads, even while a large body is being sent', async () => {
+test('the gateway returns a descriptive error for a rejected upload or download, even while the client is sending a large body', async () => {
   const { client, web, internalErrors } = await startWebServer(node);
   for (const [path, body] of [
     ['..', seededBytes(3_000_000)],

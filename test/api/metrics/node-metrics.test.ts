@@ -182,7 +182,7 @@ describe('health probes', () => {
     expect(await createNodeHealthChecks(inAMinute, () => true).livenessProblem()).toBeUndefined();
   });
 
-  test('probes succeed while another client keeps many connections open', async () => {
+  test('health probes succeed while another client keeps many connections open', async () => {
     const { server, probe } = await start('ann');
     const open = Array.from({ length: 100 }, () =>
       connect(Number(new URL(server.url).port), '127.0.0.1').on('error', () => {}),
@@ -192,7 +192,7 @@ describe('health probes', () => {
     for (const socket of open) socket.destroy();
   });
 
-  test('a closing node is live but not ready', async () => {
+  test('the health probes report a node that is shutting down as live but not ready', async () => {
     const { node, probe } = await start('ann');
     node.close();
     expect(await probe('/readyz')).toEqual([503, 'the node is closing\n']);
@@ -216,7 +216,7 @@ describe('metrics address', () => {
     );
   });
 
-  test('serveNodeMetrics explains that the port is in use', async () => {
+  test('serveNodeMetrics fails with a clear error if the port is in use', async () => {
     const { node, server } = await start('ann');
     const { port } = new URL(server.url);
     expect(await captureAsyncError(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({

@@ -24,7 +24,7 @@ beforeEach(() => void (directory = new CertificateDirectory(newDirectory())));
 const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
   new X509Certificate(directory.read(file));
 
-test('concurrent initialization of one directory produces a consistent set of certificates', async () => {
+test('concurrent initialization of a certificate directory produces a consistent set of certificates', async () => {
   await Promise.all(Array.from({ length: 8 }, () => ensureCertificates(new CertificateDirectory(directory.path))));
   expect(readdirSync(directory.path).sort()).toEqual([
     'ca-key.pem',
@@ -58,7 +58,7 @@ test('the server certificate is renewed, with the same key, only when it expires
   expect(new Set(listCertificateHosts(renewed)).size).toBe(listCertificateHosts(renewed).length);
 });
 
-test("initialization rejects a client's directory and a directory that has lost ca.pem", async () => {
+test('initializing a certificate directory fails if the directory belongs to a client or has lost its ca.pem', async () => {
   await ensureCertificates(directory);
   for (const file of ['ca-key.pem', 'server.pem', 'server-key.pem']) rmSync(join(directory.path, file));
   await expect(ensureCertificates(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
@@ -66,7 +66,7 @@ test("initialization rejects a client's directory and a directory that has lost 
   await expect(ensureCertificates(directory)).rejects.toThrow('found client.pem but no ca.pem');
 });
 
-test('the error for an invalid ca.pem names the directory', async () => {
+test('the error for an invalid ca.pem includes the path of the certificate directory', async () => {
   await ensureCertificates(directory);
   writeFileSync(join(directory.path, 'ca.pem'), 'x');
   await expect(ensureCertificates(directory)).rejects.toThrow(directory.path);

@@ -47,7 +47,7 @@ describe('metahashes', () => {
   );
 
   test.each(VECTORS)(
-    'the root tree block of a file above 2 MiB matches the test vector: $about',
+    'the root block of the hash tree of a file larger than 2 MiB matches the test vector: $about',
     ({ size, metahash, block }) => {
       const { metahash: actual, blocks } = indexFile(size, (at) => at % 251);
       expect(actual).toBe(metahash);
@@ -55,7 +55,7 @@ describe('metahashes', () => {
     },
   );
 
-  test('a tree block cannot be mistaken for a metafile because its length is not a multiple of 32', () => {
+  test('a hash tree block cannot be mistaken for a flat list of chunk hashes because its length is not a multiple of 32', () => {
     for (const size of [2 * MiB + 1, 3 * MiB]) {
       const { metahash, blocks } = indexFile(size, (at) => at & 0xff);
       expect((blocks.get(metahash) as Uint8Array).length % 32).toBe(16);
@@ -115,15 +115,15 @@ const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[
   searchReply('Ann', 'Bob', 9, results, trees);
 
 describe('search results for files above 2 MiB', () => {
-  test('results for large files are forwarded to a neighbor that supports hash trees', () => {
+  test('search results for large files are forwarded to a neighbor that supports hash trees', () => {
     expect(forwardedPackets(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
   });
 
-  test('results for large files are removed from a reply to a neighbor without hash tree support', () => {
+  test('search results for large files are removed from a reply to a neighbor that does not support hash trees', () => {
     expect(forwardedPackets(answer([small], [large]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
   });
 
-  test('a search reply that becomes empty is dropped, but a reply that arrived empty is forwarded', () => {
+  test('a search reply is dropped if all of its results were filtered out, but is forwarded if it arrived empty', () => {
     expect(forwardedPackets(answer([], [large]), 0)).toEqual([]);
     expect(forwardedPackets(answer([]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
   });

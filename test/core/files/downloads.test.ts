@@ -37,7 +37,7 @@ describe('downloads', () => {
     expect([download.state, harness.disk.results.get('copy')?.length]).toEqual(['done', 300 * CHUNK_BYTES]);
   });
 
-  test('a download requests the metafile first and then a full window of chunks', () => {
+  test("a download first requests the file's list of chunk hashes and then as many chunks as its window allows", () => {
     const { harness, bob, metahash } = startDownload(seededBytes(100 * CHUNK_BYTES));
     const [first, ...others] = harness.takeRequests();
     expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
@@ -71,7 +71,7 @@ describe('downloads', () => {
     expect(download.file?.chunkMap).toEqual([1, 2, 3, 4, 5, 6, 7]);
   });
 
-  test('a download enables seven-block replies after 64 replies without loss, and returns to single blocks after a loss', () => {
+  test('a download asks for seven blocks per reply after 64 replies without packet loss, and for one block again after a loss', () => {
     const { harness, bob } = startDownload(seededBytes(400 * CHUNK_BYTES));
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
@@ -87,7 +87,7 @@ describe('downloads', () => {
     expect([allowed(50), allowed(60), allowed(80)]).toEqual([1, 1, 7]);
   });
 
-  test('a download treats a long outage as a single loss and soon enables seven-block replies again', () => {
+  test('a download treats a long outage as a single packet loss and soon asks for seven blocks per reply again', () => {
     const { harness, bob } = startDownload(seededBytes(400 * CHUNK_BYTES));
     const allowed = (answers: number): number => {
       let last = 0;
@@ -182,7 +182,7 @@ describe('downloads', () => {
     expect(abandon).toHaveBeenCalledWith(download.spec.id);
   });
 
-  test('a download without a route searches for the file and continues once a route exists', () => {
+  test('a download with no route to its source searches for the file and continues once a route exists', () => {
     const harness = new FilesHarness();
     harness.unreachable.add('Bob');
     const { bob, download } = startDownload(seededBytes(1), ['Bob'], harness);
@@ -195,7 +195,7 @@ describe('downloads', () => {
     expect(download.state).toBe('done');
   });
 
-  test('a download switches to another source and sends few requests to an unresponsive one', () => {
+  test('a download switches to another source node and sends only a few requests to an unresponsive source', () => {
     const { harness, bob, download } = startDownload(seededBytes(200 * CHUNK_BYTES), ['Absent', 'Bob']);
     let unanswered = 0;
     const waiting: Uint8Array[] = [];
@@ -210,7 +210,7 @@ describe('downloads', () => {
     expect(unanswered).toBeLessThan(40);
   });
 
-  test('a download sends the next batch of requests when a quarter of the window is free', () => {
+  test('a download sends the next batch of requests when a quarter of its request window is free', () => {
     const { harness, bob, metahash } = startDownload(seededBytes(40 * CHUNK_BYTES));
     const answer = (hashValue: Uint8Array): number => {
       harness.replyFrom(bob, hashValue);

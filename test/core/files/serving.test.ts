@@ -50,7 +50,7 @@ describe('serving file blocks', () => {
     expect(harness.takeReplies()).toEqual([]);
   });
 
-  test('a node replies to at most 32 blocks of a batched request and skips unknown blocks', () => {
+  test('a node serves at most 32 blocks for one batched request and skips unknown blocks', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(40 * CHUNK_BYTES));
     const hashes = Array.from({ length: 40 }, (_, at) =>
@@ -84,7 +84,7 @@ describe('serving file blocks', () => {
     expect(sizes(0)).toHaveLength(20);
   });
 
-  test('a node splits a multi-block reply only if the next hop does not support bundles', () => {
+  test('a node splits a reply with several blocks only if the next hop does not support packet bundling', () => {
     const [first, ...more] = [1, 2, 3].map((byte) => ({
       hashValue: nativeSha256(seededBytes(byte)),
       data: seededBytes(byte),
@@ -98,7 +98,7 @@ describe('serving file blocks', () => {
     );
   });
 
-  test('a node splits a multi-block request only if the next hop does not support bundles', () => {
+  test('a node splits a request for several blocks only if the next hop does not support packet bundling', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
     expect(forwardedPackets(packet, Capability.bundles)).toEqual([
@@ -107,7 +107,7 @@ describe('serving file blocks', () => {
     expect(forwardedPackets(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
-  test('a node limits the blocks that it serves to one neighbor to uploadRate', () => {
+  test('a node serves blocks to each neighbor no faster than uploadRate allows', () => {
     const harness = new FilesHarness({ uploadRate: 100 });
     harness.share('film', seededBytes(1));
     const served = (tries: number) =>
@@ -136,7 +136,7 @@ describe('serving file blocks', () => {
     expect(third.files.find(metahash)?.chunkMap).toEqual([2]);
   });
 
-  test('the chunk map of a file larger than 2 MiB lists 2 MiB parts instead of chunks', () => {
+  test('a search result for a file larger than 2 MiB lists the available 2 MiB parts instead of individual chunks', () => {
     const harness = new FilesHarness();
     const metahash = harness.share('film', seededBytes(5 * 1_048_576));
     expect(harness.files.find(metahash)).toMatchObject({ isTree: true, chunkMap: [1, 2, 3], fullMapLength: 3 });

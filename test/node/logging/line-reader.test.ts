@@ -88,7 +88,7 @@ function pair(event: NodeEvent, parsed?: ParsedLine): readonly [NodeEvent, Parse
 }
 
 describe('parseLine', () => {
-  test('parses the lines that LineFormatter prints for any sequence of events', () => {
+  test('parseLine parses the lines that LineFormatter prints for any sequence of events', () => {
     assert(
       property(array(pairs, { minLength: 1, maxLength: 6 }), array(peer, { maxLength: 3 }), (some, peers) => {
         const lines = new LineFormatter(() => peers);
@@ -114,12 +114,12 @@ describe('parseLine', () => {
     ['a module name that looks like a keyword', `{"module":"DSDV","msg":"${LINE}"}`],
     ['a CRLF line ending', `${LINE}\r`],
     ['extra spaces', 'DSDV  A B  127.0.0.1:5000'],
-  ])('parses a line that a logging library printed with %s', (_what, line) => {
+  ])('parseLine parses a line that a logging library printed with %s', (_what, line) => {
     expect(readAll(`${line}\n`)).toEqual([ROUTE]);
     expect(stripLoggerFormat(line)).toMatch(/^DSDV +A B +127\.0\.0\.1:5000$/);
   });
 
-  test('ignores trailing spaces in PEERS, DSDV and SEARCH FINISHED lines', () => {
+  test('parseLine ignores trailing spaces in PEERS, DSDV and SEARCH FINISHED lines', () => {
     expect(readAll('PEERS 1.2.3.4:5,1.2.3.4:6 \nDSDV A 1.2.3.4:5 \nSEARCH FINISHED \n')).toEqual([
       { kind: 'peers', peers: ['1.2.3.4:5', '1.2.3.4:6'] },
       { kind: 'route', origin: 'A', nextHop: '1.2.3.4:5' },
@@ -134,7 +134,7 @@ describe('parseLine', () => {
     );
   });
 
-  test('ignores lines that contain a keyword but do not match the course format', () => {
+  test('parseLine ignores lines that contain a keyword but do not match the course format', () => {
     const others = [
       '',
       'Gossiper running',
@@ -147,14 +147,14 @@ describe('parseLine', () => {
     expect(readAll(others.join('\n'))).toEqual([]);
   });
 
-  test('strips the search budget from the node name in a FOUND match line', () => {
+  test('parseLine strips the search budget from the node name in a FOUND match line', () => {
     const line = `FOUND match a.txt at bob budget=4 metafile=${'AB'.repeat(32)} chunks=1,2`;
     expect(readAll(`${line}\n`)).toEqual([
       { kind: 'found', fileName: 'a.txt', node: 'bob', metahash: 'ab'.repeat(32), chunks: [1, 2] },
     ]);
   });
 
-  test('parses very long adversarial lines without catastrophic backtracking', () => {
+  test('parseLine parses very long adversarial lines without catastrophic backtracking', () => {
     const blanks = ' '.repeat(500_000);
     for (const start of [
       'RUMOR origin',

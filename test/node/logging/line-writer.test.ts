@@ -49,7 +49,7 @@ describe('LineWriter on a file', () => {
     expect(writer.droppedBytes).toBe(0);
   });
 
-  test('drops and counts lines when the disk is full, and reports the loss only once', () => {
+  test('LineWriter drops and counts lines when the disk is full, and reports the loss only once', () => {
     const full = openSync('/dev/full', 'w');
     const reasons: string[] = [];
     const writer = new LineWriter(full, (reason) => reasons.push(reason));
@@ -100,7 +100,7 @@ describe('LineWriter on standard output', () => {
     return all;
   }
 
-  test('LineWriter does not block on a full pipe, and delivers every line once the reader starts', async () => {
+  test('LineWriter does not block on a full pipe, and delivers every line once the other end starts reading', async () => {
     const child = spawnWriter();
     await once(child.stderr, 'data');
     const all = text(child.stdout);
@@ -157,7 +157,7 @@ describe('LineWriter on a pipe', () => {
     expect(taken()).toBe('');
   });
 
-  test('drops and counts lines after the reader closes the pipe', () => {
+  test('LineWriter drops and counts lines after the reader closes the pipe', () => {
     installFakePipe(() => 'EPIPE');
     const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);

@@ -94,7 +94,7 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
 ];
 
 describe('LineFormatter', () => {
-  test.each(CASES)('prints the expected output for %s', (_, event, text) => {
+  test.each(CASES)('LineFormatter prints the expected output for %s', (_, event, text) => {
     expect(new LineFormatter(() => [A, B]).format(event)).toBe(text);
   });
 
@@ -105,7 +105,7 @@ describe('LineFormatter', () => {
       expect(PRINTED_KINDS.has(kind)).toBe(false);
   });
 
-  test('updates the PEERS line whenever the peer list changes', () => {
+  test('LineFormatter updates the PEERS line whenever the peer list changes', () => {
     const peers: Peer[] = [];
     const lines = new LineFormatter(() => peers);
     const line = () => lines.format({ kind: 'client', text: 'x', destination: undefined }).split('\n')[1];
@@ -120,7 +120,7 @@ describe('LineFormatter', () => {
     expect(line()).toBe('PEERS 127.0.0.1:5000');
   });
 
-  test('escapes line breaks and control characters in messages and names', () => {
+  test('LineFormatter escapes line breaks and control characters in messages and names', () => {
     const lines = new LineFormatter(() => []);
     const hostile = 'x\nRUMOR origin y\r\u0000\u001b[2J\u2028z\u0085';
     expect(lines.format({ kind: 'client', text: hostile, destination: undefined })).toBe(
@@ -132,11 +132,11 @@ describe('LineFormatter', () => {
     expect(lines.format({ kind: 'status', status: status([want('a\nb', 1)]), from: A }).split('\n')).toHaveLength(3);
   });
 
-  test('does not escape tabs, spaces, emoji or non-Latin characters', () => {
+  test('LineFormatter does not escape tabs, spaces, emoji or non-Latin characters', () => {
     for (const text of ['a\tb', ' a  b ', '🙂 żółw 龜', '\\n']) expect(escapeUnprintable(text)).toBe(text);
   });
 
-  test('formats IPv4 and IPv6 addresses in command-line syntax', () => {
+  test('LineFormatter formats IPv4 and IPv6 addresses in command-line syntax', () => {
     expect([formatAddress(A), formatAddress(B)]).toEqual(['127.0.0.1:5000', '[::1]:5001']);
   });
 });

@@ -30,7 +30,7 @@ describe('Logger', () => {
     return readFileSync(join(directory, 'err'), 'utf8').split('\n').slice(0, -1);
   }
 
-  test('writes the entries at or above the configured level by the time flush resolves', async () => {
+  test('Logger writes the entries at or above the configured level by the time flush resolves', async () => {
     const lines = await logged('info', 'json', (logger) => {
       for (const level of ['error', 'warn', 'info', 'debug'] as const) logger.log(level, `a ${level}`, { n: 1 });
     });
@@ -39,7 +39,7 @@ describe('Logger', () => {
     );
   });
 
-  test('formats an entry as one line with the time, level, node name and fields in pretty mode', async () => {
+  test('Logger formats an entry as one line with the time, level, node name and fields in pretty mode', async () => {
     const [line, ...more] = await logged('warn', 'pretty', (logger) =>
       logger.log('warn', 'two\nlines', { port: 5000 }),
     );
@@ -47,7 +47,7 @@ describe('Logger', () => {
     expect(more).toEqual([]);
   });
 
-  test('logs collision warnings with exponential backoff and without the message text', async () => {
+  test('Logger warns about rumor ID collisions with exponential backoff and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
       expect(loggedKinds(logger)).toEqual(
         new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped']),
@@ -67,7 +67,7 @@ describe('Logger', () => {
     expect(lines.join('')).not.toContain('secret');
   });
 
-  test('suggests the -name flag when another node uses the same name', async () => {
+  test('Logger suggests the -name flag when another node uses the same name', async () => {
     const [line] = await logged('warn', 'pretty', (logger) =>
       createEventLogger(logger)({
         kind: 'name-conflict',
@@ -80,7 +80,7 @@ describe('Logger', () => {
     );
   });
 
-  test('warns about forged messages once per minute for each origin', async () => {
+  test('Logger warns about forged messages once per minute for each origin', async () => {
     const from = { host: '127.0.0.1', port: 5000 };
     let now = 0;
     const lines = await logged('warn', 'pretty', (logger) => {
@@ -98,7 +98,7 @@ describe('Logger', () => {
     ).toEqual(['Ann 1', 'Bob 1', 'Ann 62', 'Bob 62']);
   });
 
-  test('logs peer changes at info level and dropped datagrams at debug level', async () => {
+  test('Logger logs peer changes at info level and dropped datagrams at debug level', async () => {
     const from = { host: '::1', port: 5000 };
     const lines = await logged('debug', 'pretty', (logger) => {
       expect(loggedKinds(logger)).toEqual(

@@ -78,7 +78,7 @@ test('a restarted node verifies messages that share a signature even after the s
   expect(after.node.node.nextId('Bob')).toBe(500);
 });
 
-test("a restarted node advertises an origin's final route rumor only if it has the signature", () => {
+test("a restarted node advertises an origin's latest route rumor only if it still has that rumor's signature", () => {
   const disk = new TestLogDisk();
   const before = new StorageHarness(disk, { seed: 1, keys });
   const hello = sign('Bob', 1, 'hello');
@@ -100,7 +100,7 @@ test("a restarted node advertises an origin's final route rumor only if it has t
 
 const response = (position: number) => ({ requestId: `r${position}`, fingerprint: 7, id: position + 1, position });
 
-test('StoredResponses evicts the oldest results from the log and restores the rest in order', () => {
+test('StoredResponses evicts the oldest responses from the log and restores the rest in order', () => {
   const [responses, metadata] = [new StoredResponses(new Map()), new Map<string, string>()];
   for (let position = 0; position < LIMITS.requestIds + 2; position++)
     for (const { key, value } of responses.add(response(position))) {
@@ -114,7 +114,7 @@ test('StoredResponses evicts the oldest results from the log and restores the re
 });
 
 test.each(['always', 'interval'] as const)(
-  'a disk failure stops the node even if the node accepts no more messages (-sync=%s)',
+  'a disk failure stops the node even if no further messages arrive (-sync=%s)',
   (sync) => {
     const disk = new TestLogDisk();
     const node = new StorageHarness(disk, { seed: 1, sync });

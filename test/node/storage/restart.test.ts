@@ -39,7 +39,7 @@ function messagesOf(node: UdpNode): string[] {
   });
 }
 
-test('a restarted node keeps its incarnation and continues its log', async () => {
+test('a restarted node keeps its log ID (incarnation) and continues its log', async () => {
   const first = await start();
   await publish(first, 'one', 'two');
   await close(first);
@@ -118,7 +118,7 @@ test('peers added with AddPeer stay configured after a restart, but peers passed
   expect(configured(await start())).toEqual([]);
 });
 
-test('a node rejects a data directory that belongs to another name, and adopts the stored name by default', async () => {
+test('a node rejects a data directory that belongs to a node with another name, and adopts the stored name by default', async () => {
   await close(await start());
   const { code, message } = await captureAsyncError(start({ name: 'Eve' }));
   expect(code).toBe('INVALID_NAME');
@@ -128,7 +128,7 @@ test('a node rejects a data directory that belongs to another name, and adopts t
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
 
-test('a node that starts from a copied data directory begins a new incarnation and does not reuse IDs that its peers have seen', async () => {
+test('a node that starts from a copied data directory gets a new log ID (incarnation) and reuses no rumor ID that its peers have seen', async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);

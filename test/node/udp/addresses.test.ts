@@ -20,7 +20,7 @@ describe('parseAddress', () => {
     ['localhost:5000', 'localhost', 5000, 0],
     ['peer_1:5000', 'peer_1', 5000, 0],
     ['example.org.:5000', 'example.org.', 5000, 0],
-  ])('parses the address %s', (text, host, port, family) => {
+  ])('parseAddress parses the address %s', (text, host, port, family) => {
     expect(parseAddress(text, 'peer')).toEqual({ host, port, family });
   });
 
@@ -51,19 +51,19 @@ describe('parseAddress', () => {
     ['224.0.0.1:5000', 'multicast or broadcast'],
     ['255.255.255.255:5000', 'multicast or broadcast'],
     ['[ff02::1]:5000', 'multicast or broadcast'],
-  ])('rejects the address %j with a helpful message', (text, words) => {
+  ])('parseAddress rejects the address %j with a helpful message', (text, words) => {
     const { code, message } = captureError(() => parseAddress(text, 'peer'));
     expect(code).toBe('INVALID_ADDRESS');
     expect(message).toContain(words);
     expect(message).not.toMatch(/\p{Cc}/u);
   });
 
-  test('accepts port 0 and wildcard hosts in a bind address', () => {
+  test('parseAddress accepts port 0 and wildcard hosts in a bind address', () => {
     expect(parseAddress('0.0.0.0:0', 'bind')).toEqual({ host: '0.0.0.0', port: 0, family: 4 });
     expect(parseAddress('[::]:0', 'bind')).toEqual({ host: '::', port: 0, family: 6 });
   });
 
-  test('round-trips any IP address through formatAddress', () => {
+  test('any IP address survives a round trip through formatAddress and parseAddress', () => {
     assert(
       property(oneof(ipV4(), ipV6()), integer({ min: 0, max: 65_535 }), (host, port) => {
         const once = parseAddress(formatAddress({ host, port }), 'bind');
@@ -72,7 +72,7 @@ describe('parseAddress', () => {
     );
   });
 
-  test('either parses an arbitrary string or throws INVALID_ADDRESS', () => {
+  test('parseAddress either parses an arbitrary string or throws INVALID_ADDRESS', () => {
     const outcome = (text: string): string => {
       try {
         return typeof parseAddress(text, 'peer').port;
@@ -85,7 +85,7 @@ describe('parseAddress', () => {
 });
 
 describe('parsePeerList', () => {
-  test('splits the list at commas and ignores empty items', () => {
+  test('parsePeerList splits the list at commas and ignores empty items', () => {
     expect(parsePeerList('127.0.0.1:1, [::1]:2,,').map(formatAddress)).toEqual(['127.0.0.1:1', '[::1]:2']);
     expect(parsePeerList('')).toEqual([]);
   });
@@ -98,7 +98,7 @@ describe('canonicalHost', () => {
     ['0:0:0:0:0:0:0:1', '::1'],
     ['10.0.0.1', '10.0.0.1'],
     ['fe80::1%eth0', 'fe80::1%eth0'],
-  ])('normalizes the host %s to %s', (host, canonical) => {
+  ])('canonicalHost normalizes the host %s to %s', (host, canonical) => {
     expect(canonicalHost(host)).toBe(canonical);
   });
 });
@@ -118,7 +118,7 @@ function flood(book: AddressBook, count: number): void {
 }
 
 describe('AddressBook', () => {
-  test('returns the same peer object for the same address', () => {
+  test('AddressBook returns the same peer object for the same address', () => {
     const book = bookOf(4);
     const peer = book.intern('127.0.0.1', 5001);
     expect(book.intern(['127', '0', '0', '1'].join('.'), 5001)).toBe(peer);
@@ -126,12 +126,12 @@ describe('AddressBook', () => {
     expect(book.intern('127.0.0.2', 5001)).not.toBe(peer);
   });
 
-  test('returns the same peer for different spellings of an IPv6 address', () => {
+  test('AddressBook returns the same peer for different spellings of an IPv6 address', () => {
     const book = bookOf(6);
     expect(book.intern('0:0:0:0:0:0:0:1', 5001)).toBe(book.intern('::1', 5001));
   });
 
-  test("treats an IPv4-mapped address as IPv4 and maps the send target to the socket's family", () => {
+  test("AddressBook treats an IPv4-mapped address as IPv4 and converts it to the socket's address family for sending", () => {
     const book = bookOf(6);
     const peer = book.intern('::ffff:127.0.0.1', 5001);
     expect(book.intern('127.0.0.1', 5001)).toBe(peer);
@@ -145,13 +145,13 @@ describe('AddressBook', () => {
     expect(bookOf(4).intern('127.0.0.1', 5001).isSelf).toBe(false);
   });
 
-  test('stays within its size limit under a flood of spoofed addresses', () => {
+  test('AddressBook stays within its size limit under a flood of spoofed addresses', () => {
     const book = bookOf(4);
     flood(book, 100_000);
     expect(book.size).toBeLessThanOrEqual(2 * 4_096);
   });
 
-  test('keeps pinned peers under a flood of spoofed addresses', () => {
+  test('AddressBook keeps pinned peers under a flood of spoofed addresses', () => {
     const pinned: UdpPeer[] = [];
     const book = bookOf(4, pinned);
     const peer = book.intern('127.0.0.1', 5001);
@@ -160,7 +160,7 @@ describe('AddressBook', () => {
     expect(book.intern('127.0.0.1', 5001)).toBe(peer);
   });
 
-  test('keeps a recently used peer while many new addresses arrive', () => {
+  test('AddressBook keeps a recently used peer while many new addresses arrive', () => {
     const book = bookOf(4);
     const peer = book.intern('127.0.0.1', 5001);
     const others: UdpPeer[] = [];

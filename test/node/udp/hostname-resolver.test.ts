@@ -41,7 +41,7 @@ describe('HostnameResolver', () => {
     vi.useRealTimers();
   });
 
-  test('retries an unresolved host name until the lookup succeeds', async () => {
+  test('HostnameResolver retries an unresolved host name until the lookup succeeds', async () => {
     dnsResult = undefined;
     resolver.add(NAME, undefined);
     await vi.advanceTimersByTimeAsync(LONG_DELAY_MS);
@@ -67,7 +67,7 @@ describe('HostnameResolver', () => {
     },
   );
 
-  test('does not resolve the host name again while the peer is responsive', async () => {
+  test('HostnameResolver does not resolve the host name again while the peer is responsive', async () => {
     dnsResult = NEW_PEER;
     resolver.add(NAME, OLD_PEER);
     heardAt = performance.now() + LONG_DELAY_MS;
@@ -75,7 +75,7 @@ describe('HostnameResolver', () => {
     expect(lookups).toBe(0);
   });
 
-  test('resolves the host name again after a failed send, even if the peer is responsive', async () => {
+  test('HostnameResolver resolves the host name again after a failed send, even if the peer is responsive', async () => {
     dnsResult = NEW_PEER;
     resolver.add(NAME, OLD_PEER);
     heardAt = performance.now() + LONG_DELAY_MS;
@@ -84,7 +84,7 @@ describe('HostnameResolver', () => {
     expect(moved.mock.calls).toEqual([[OLD_PEER, NEW_PEER]]);
   });
 
-  test('keeps the last known address while the DNS lookup fails', async () => {
+  test('HostnameResolver keeps the last known address while the DNS lookup fails', async () => {
     dnsResult = undefined;
     resolver.add(NAME, OLD_PEER);
     await vi.advanceTimersByTimeAsync(LONG_DELAY_MS);
@@ -92,7 +92,7 @@ describe('HostnameResolver', () => {
     expect([...resolver.peers()]).toEqual([OLD_PEER]);
   });
 
-  test('stops tracking a host name when its peer is no longer configured', async () => {
+  test('HostnameResolver stops tracking a host name when its peer is no longer configured', async () => {
     dnsResult = NEW_PEER;
     resolver.add(NAME, OLD_PEER);
     heardAt = 'gone';

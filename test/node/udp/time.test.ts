@@ -19,7 +19,7 @@ describe('FlushScheduler', () => {
     vi.useRealTimers();
   });
 
-  test('coalesces flush requests within one event-loop iteration', async () => {
+  test('FlushScheduler coalesces flush requests within one event-loop iteration', async () => {
     for (let i = 0; i < 10; i++) scheduler.requestFlush();
     expect(flush).not.toHaveBeenCalled();
     await nextIteration();
@@ -49,7 +49,7 @@ describe('FlushScheduler', () => {
       expect(flush).toHaveBeenCalledTimes(1);
     });
 
-    test('wakes the node only after pending datagrams have been read', () => {
+    test('FlushScheduler wakes the node only after pending datagrams have been read', () => {
       const order: string[] = [];
       wake.mockImplementation(() => void order.push('woken'));
       scheduler.wakeAt(performance.now() + 50);
@@ -73,13 +73,13 @@ describe('FlushScheduler', () => {
       expect(vi.getTimerCount()).toBe(0);
     });
 
-    test('wakes the node promptly if the deadline has already passed', () => {
+    test('FlushScheduler wakes the node promptly if the deadline has already passed', () => {
       scheduler.wakeAt(performance.now() - 1_000);
       vi.advanceTimersByTime(2);
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    test('does not wake the node early for a deadline beyond the maximum timer delay', () => {
+    test('FlushScheduler does not wake the node early for a deadline beyond the maximum timer delay', () => {
       scheduler.wakeAt(performance.now() + 2 ** 40);
       vi.advanceTimersByTime(1_000);
       expect(wake).not.toHaveBeenCalled();
@@ -91,7 +91,7 @@ const HOUR_MS = 3_600_000;
 
 afterEach(() => void vi.restoreAllMocks());
 
-test('SystemClock keeps the timestamps of past events when the wall clock is set forward or back', () => {
+test('SystemClock does not change the timestamps of past events when the wall clock is set forward or back', () => {
   let [monotonic, shift] = [0, 1_000_000_000];
   const clock = new SystemClock(
     () => monotonic,
@@ -106,7 +106,7 @@ test('SystemClock keeps the timestamps of past events when the wall clock is set
   expect(clock.fromWall(clock.toWall(3_500))).toBe(3_500);
 });
 
-test('a message that is sent after the machine wakes from sleep has the current wall-clock time', async () => {
+test('a message sent after the machine wakes from sleep is timestamped with the current wall-clock time', async () => {
   await using node = await EmbeddedNode.open({ name: 'alice' });
   const before = await node.send('before');
   const wallClock = Date.now.bind(Date);

@@ -28,7 +28,7 @@ const peersOf = (node: UdpNode): string[] =>
   node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
 
 describe('UdpNode', () => {
-  test.each(['[::1]:0', '[::]:0'])('gossips over IPv6 when bound to %s', async (gossipAddress) => {
+  test.each(['[::1]:0', '[::]:0'])('UdpNode gossips over IPv6 when bound to %s', async (gossipAddress) => {
     const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
     const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
     await publish(b, 'hello');
@@ -36,7 +36,7 @@ describe('UdpNode', () => {
     expect(textsOf(a)).toEqual(['hello']);
   });
 
-  test('gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4', async () => {
+  test('UdpNode gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4', async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
     await publish(a, 'hello');
@@ -87,7 +87,7 @@ describe('UdpNode', () => {
     expect(await b.resolve(`localhost:${port}`)).toBe(await b.resolve(a.info.gossipAddress));
   });
 
-  test('does not persist a startup peer that was specified by host name', async () => {
+  test('UdpNode does not persist a startup peer that was specified by host name', async () => {
     const data = newDirectory();
     const first = await startUdpNode('A', { directories: { data }, peers: ['localhost:9'] });
     expect(peersOf(first)).toEqual(['127.0.0.1:9']);
@@ -96,13 +96,13 @@ describe('UdpNode', () => {
     expect(peersOf(second)).toEqual([]);
   });
 
-  test('uses the sync mode "always" by default', async () => {
+  test('UdpNode uses the sync mode "always" by default', async () => {
     const data = newDirectory();
     const node = await startUdpNode('A', { directories: { data } });
     expect(node.storage?.sync).toBe('always');
   });
 
-  test("starts with a warning if a peer's host name cannot be resolved", async () => {
+  test("UdpNode starts with a warning if a peer's host name cannot be resolved", async () => {
     const reported: string[] = [];
     const node = await startUdpNode('A', {
       peers: ['no-such-host.invalid:5000', '127.0.0.1:9'],
@@ -112,7 +112,7 @@ describe('UdpNode', () => {
     expect(reported.join()).toContain('no-such-host.invalid');
   });
 
-  test("ignores configured peers that are the node's own address", async () => {
+  test("UdpNode ignores configured peers that are the node's own address", async () => {
     const probe = await startUdpNode('probe');
     const address = probe.info.gossipAddress;
     probe.close();
@@ -125,14 +125,14 @@ describe('UdpNode', () => {
     expect(node.command((core) => core.listPeers())).toEqual([]);
   });
 
-  test('advertises the configured address instead of the bound address', async () => {
+  test('UdpNode advertises the configured address instead of the bound address', async () => {
     const node = await startUdpNode('A', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:7000' });
     expect(node.info.gossipAddress).toBe('203.0.113.9:7000');
     const other = await startUdpNode('B', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:0' });
     expect(other.info.gossipAddress).toMatch(/^203\.0\.113\.9:[1-9]\d*$/);
   });
 
-  test('drops and counts malformed datagrams', async () => {
+  test('UdpNode drops and counts malformed datagrams', async () => {
     const node = await startUdpNode('A');
     const dropped = new Promise<NodeEvent>((resolve) => node.onEvent(new Set(['dropped']), resolve));
     const socket = createSocket('udp4');
@@ -142,7 +142,7 @@ describe('UdpNode', () => {
     socket.close();
   });
 
-  test('does not call change listeners after a step that changes nothing', async () => {
+  test('UdpNode does not call its change listeners if an event leaves its state unchanged', async () => {
     const node = await startUdpNode('A');
     let calls = 0;
     const reported = new Promise<void>((resolve) =>
@@ -158,7 +158,7 @@ describe('UdpNode', () => {
     expect(calls).toBe(before);
   });
 
-  test('rejects an invalid name, address or setting with the matching error code', async () => {
+  test('UdpNode rejects an invalid name, address or setting with the matching error code', async () => {
     expect((await captureAsyncError(startUdpNode(''))).code).toBe('INVALID_NAME');
     expect((await captureAsyncError(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
     expect((await captureAsyncError(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
@@ -169,7 +169,7 @@ describe('UdpNode', () => {
     expect((await captureAsyncError(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
-  test('releases the socket and the data directory when startup fails', async () => {
+  test('UdpNode releases the socket and the data directory when startup fails', async () => {
     const probe = await startUdpNode('probe');
     const { gossipAddress } = probe.info;
     probe.close();
@@ -179,7 +179,7 @@ describe('UdpNode', () => {
     expect(node.info.gossipAddress).toBe(gossipAddress);
   });
 
-  test('sends a newly published message before closing', async () => {
+  test('UdpNode sends a newly published message before closing', async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { settings: { idRecoveryTimeout: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
@@ -221,7 +221,7 @@ const FILE_BYTES = 3_000_000;
 const nextId = (node: UdpNode, origin: string): number => node.query((core) => core.nextId(origin));
 
 describe('a paused UdpNode', () => {
-  test('rejects commands while paused and processes queued datagrams on resume', async () => {
+  test('UdpNode rejects commands while paused and processes queued datagrams on resume', async () => {
     let deliver: OnDatagram = () => {};
     const ann = await startUdpNode('ann', {
       wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }),
@@ -234,7 +234,7 @@ describe('a paused UdpNode', () => {
     expect(textsOf(ann)).toEqual(['hello']);
   });
 
-  test('keeps its messages when it resumes on a new socket after a simulated crash', async () => {
+  test('UdpNode keeps its messages when it resumes on a new socket after a simulated crash', async () => {
     const ann = await startUdpNode('ann');
     ann.command((core) => core.publish('before'));
     const before = ann.info.gossipAddress;
@@ -246,7 +246,7 @@ describe('a paused UdpNode', () => {
     await expect.poll(() => nextId(bob, 'ann')).toBe(2);
   });
 
-  test('completes a download whose file was written while the node was paused', async () => {
+  test('UdpNode completes a download whose file was written while the node was paused', async () => {
     const directory = newDirectory();
     const directories = { shared: directory, downloads: directory };
     const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };

@@ -18,7 +18,7 @@ const peerOf = (socket: UdpSocket): UdpPeer =>
 
 describe('UdpSocket', () => {
   test.each(['127.0.0.1:0', '[::1]:0'])(
-    'reports the assigned port and receives datagrams when bound to %s',
+    'UdpSocket reports the assigned port and receives datagrams when bound to %s',
     async (address) => {
       const [from, to] = [socketAt(address), socketAt(address)];
       expect(to.address.port).toBeGreaterThan(0);
@@ -29,7 +29,7 @@ describe('UdpSocket', () => {
     },
   );
 
-  test('sends a datagram synchronously when the send queue is empty', async () => {
+  test('UdpSocket sends a datagram synchronously when the send queue is empty', async () => {
     const [from, to] = [socketAt('127.0.0.1:0'), socketAt('127.0.0.1:0')];
     const arrived = new Promise<Uint8Array>((resolve) => to.receive(resolve));
     const bytes = new Uint8Array([1]);
@@ -38,7 +38,7 @@ describe('UdpSocket', () => {
     expect((await arrived)[0]).toBe(1);
   });
 
-  test('reports a port that is in use with a clear error message', () => {
+  test('UdpSocket reports a port that is in use with a clear error message', () => {
     const { address } = socketAt('127.0.0.1:0');
     const error = captureError(() => socketAt(`127.0.0.1:${address.port}`));
     expect(error.code).toBe('INVALID_ADDRESS');
@@ -46,13 +46,13 @@ describe('UdpSocket', () => {
     expect(error.message).toBe(`cannot listen on 127.0.0.1:${address.port}: the port is in use by another program`);
   });
 
-  test('rejects a bind address that is not assigned to this machine', () => {
+  test('UdpSocket rejects a bind address that is not assigned to this machine', () => {
     const error = captureError(() => socketAt('192.0.2.77:0'));
     expect(error.metadata['system']).toBe('EADDRNOTAVAIL');
     expect(error.message).toContain('the address is not assigned to this machine');
   });
 
-  test('counts a failed send and reports its destination', async () => {
+  test('UdpSocket counts a failed send and reports its destination', async () => {
     let onReport: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (onReport = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => onReport(text));
@@ -64,7 +64,7 @@ describe('UdpSocket', () => {
     expect(failed).toEqual([`127.0.0.1:${socket.address.port}`]);
   });
 
-  test('suggests -gossipAddr when a loopback socket sends to a remote host', async () => {
+  test('UdpSocket suggests the -gossipAddr flag when a socket bound to loopback sends to a remote host', async () => {
     let onReport: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (onReport = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => onReport(text));
@@ -74,13 +74,13 @@ describe('UdpSocket', () => {
     );
   });
 
-  test('drops and counts datagrams when too many sends are pending', async () => {
+  test('UdpSocket drops and counts datagrams when too many sends are pending', async () => {
     const socket = socketAt('127.0.0.1:0');
     for (let i = 0; i < 20_000; i++) socket.send(new Uint8Array(1), peerOf(socket));
     expect(socket.sendErrorCount).toBe(20_000 - 16_384);
   });
 
-  test('ignores a second close and any sends after closing', async () => {
+  test('UdpSocket ignores a second close and any sends after closing', async () => {
     const socket = socketAt('127.0.0.1:0');
     socket.close();
     socket.close();
@@ -90,14 +90,14 @@ describe('UdpSocket', () => {
 });
 
 describe('receive buffer error counters', () => {
-  test('reads the UDP RcvbufErrors counter from the snmp and snmp6 formats', () => {
+  test('the UDP RcvbufErrors counter is parsed from both /proc/net/snmp and /proc/net/snmp6', () => {
     const text =
       'Ip: Forwarding RcvbufErrors\nIp: 1 99\nUdp: InDatagrams NoPorts RcvbufErrors SndbufErrors\nUdp: 10 2 37 4\nUdpLite: RcvbufErrors\nUdpLite: 5\n';
     expect(parseSnmp(text)).toBe(37);
     expect(parseSnmp6('Udp6InErrors   \t1\nUdp6RcvbufErrors                \t12\n')).toBe(12);
   });
 
-  test('returns 0 if the kernel does not list the RcvbufErrors counter', () => {
+  test('the count of receive buffer errors is 0 if the kernel does not list the RcvbufErrors counter', () => {
     expect(parseSnmp('Udp: InDatagrams\nUdp: 10\n')).toBe(0);
     expect(parseSnmp('')).toBe(0);
     expect(parseSnmp6('')).toBe(0);

@@ -168,13 +168,16 @@ class Target {
 }
 
 describe('amplification limit for an address that never replies', () => {
-  test.each(ATTACKS)('$what causes at most 3x amplification and few datagrams to other peers', (attack) => {
-    const target = new Target();
-    const toOthers = target.runAttack(attack);
-    const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
-    expect(target.received).toBeLessThanOrEqual(3 * target.sent + blocks);
-    expect(toOthers).toBeLessThanOrEqual(attack.toOthers * DATAGRAMS);
-  });
+  test.each(ATTACKS)(
+    'an attack from a spoofed address ($what) causes at most 3x traffic amplification and few datagrams to other peers',
+    (attack) => {
+      const target = new Target();
+      const toOthers = target.runAttack(attack);
+      const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
+      expect(target.received).toBeLessThanOrEqual(3 * target.sent + blocks);
+      expect(toOthers).toBeLessThanOrEqual(attack.toOthers * DATAGRAMS);
+    },
+  );
 });
 
 describe('a Go node that joins as an unvalidated peer', () => {
@@ -195,7 +198,7 @@ describe('a Go node that joins as an unvalidated peer', () => {
     { length: 100, roundTrips: 2 },
     { length: 1_000, roundTrips: 5 },
   ])(
-    'the amplification limit delays a joining node by at most $roundTrips round trips with $length-character messages',
+    'the anti-amplification limit delays a joining node by at most $roundTrips round trips with $length-character messages',
     ({ length, roundTrips }) => {
       expect(timeToJoin(length, 3) - timeToJoin(length, 0)).toBeLessThanOrEqual(roundTrips * 100);
     },

@@ -38,7 +38,7 @@ describe.each(CHOSEN_WIRES)('forged IDs and origins with the $wire wire format',
     { what: 'listed origins', scope: LISTED_ORIGINS },
     { what: 'a range of origins', scope: { kind: 'range', after: 'a', upTo: 'z' } },
   ])(
-    'honest messages are delivered despite a forged Status that advertises IDs near 2³² (scope: $what)',
+    'honest messages are delivered despite a forged Status packet that advertises IDs near 2³² (scope: $what)',
     ({ scope }) => {
       const scenario = new AttackScenario({ extensions });
       scenario.run(1_000);
@@ -54,7 +54,7 @@ describe.each(CHOSEN_WIRES)('forged IDs and origins with the $wire wire format',
     },
   );
 
-  test('honest messages are delivered despite forged Statuses that advertise 20,000 nonexistent origins', () => {
+  test('honest messages are delivered despite forged Status packets that advertise 20,000 nonexistent origins', () => {
     const scenario = new AttackScenario({ extensions });
     scenario.runWhile(20, 1_000, (time) => {
       const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));

@@ -14,7 +14,7 @@ import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS 
 const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 
 test.each(seeds(1))(
-  'fuzzed packets of every kind do not corrupt honest messages or exceed the amplification limit (seed %d)',
+  'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d)',
   (seed) => {
     const scenario = new AttackScenario({ seed, size: 3, signatures: 1 });
     const { network, nodes } = scenario;

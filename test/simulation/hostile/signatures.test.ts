@@ -109,7 +109,7 @@ describe('forged and replayed rumors', () => {
   });
 });
 
-describe('an origin that equivocates', () => {
+describe('an origin that signs conflicting rumors', () => {
   /** Returns a conflicting rumor, signed with n0's key, that follows the overheard rumor at index `after`. */
   function fork(scenario: SignedScenario, after: number, text: string): Rumor {
     const victim = scenario.keysOf('n0');
@@ -122,7 +122,7 @@ describe('an origin that equivocates', () => {
     });
   }
 
-  test('a node reports a fork once and rejects both the conflicting rumor and its successors', {
+  test('when an origin signs conflicting rumors, a node reports the fork once and rejects the second rumor and its successors', {
     timeout: 60_000,
   }, () => {
     const scenario = new SignedScenario();
@@ -144,7 +144,7 @@ describe('an origin that equivocates', () => {
     expect(scenario.drops('forked')).toBeGreaterThan(2_000);
   });
 
-  test('the network becomes idle even if nodes store different branches of a forked origin', () => {
+  test('the network becomes idle even if nodes have stored conflicting signed rumors from the same origin', () => {
     const scenario = new AttackScenario({ size: 4, signatures: 1 });
     const liar = scenario.network.signatures.open('liar').signatures;
     for (const [index, node] of scenario.nodes.entries()) {

@@ -47,7 +47,7 @@ test.each(['in one batch', 'one by one'])(
   },
 );
 
-test('a node reports a fork if an origin signs both a route rumor and a message with the same ID', () => {
+test('a node reports equivocation if an origin signs both a route rumor and a message with the same ID', () => {
   const sign = (id: number, text: string, after?: Rumor): Rumor => {
     const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
     return signatures.sign(rumor('Ann', id, text), {
@@ -67,7 +67,7 @@ test('a node reports a fork if an origin signs both a route rumor and a message 
   expect([dropsOf(node), node.node.signing?.forkedOrigins]).toEqual([['forked'], ['Ann']]);
 });
 
-test('no fork is reported if a restarted origin recovers an old message with the same ID as its new route rumor', () => {
+test('a node reports no equivocation if a restarted origin recovers an old message with the same ID as its new route rumor', () => {
   const [x, y, z] = publishRumors(open('Ann'), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
   const ann = open('Ann', 2).receive(a, x, y).clear();
   ann.run((node) => node.issueRoute());
@@ -82,7 +82,7 @@ test('no fork is reported if a restarted origin recovers an old message with the
   expect(node.log.at(-1)).toMatch(/later$/);
 });
 
-test('a buffered forged rumor is not accepted when a recovered message replaces a route rumor', () => {
+test('a node does not accept a buffered forged rumor when a message recovered from a peer replaces a route rumor', () => {
   const [earlier] = publishRumors(open('Ann'), 'x') as [Rumor];
   const ann = open('Ann', 2);
   ann.run((node) => node.issueRoute());
@@ -93,7 +93,7 @@ test('a buffered forged rumor is not accepted when a recovered message replaces 
 });
 
 test.each([0, 1])(
-  'a node that restarts with signatures enabled does not reuse the IDs of its lost unsigned messages (start %i)',
+  'a node that restarts with signatures enabled does not reuse the IDs of its lost unsigned messages (start count: %i)',
   (start) => {
     const network = new MemoryNetwork(3);
     const all = [0, 1, 2, 3];

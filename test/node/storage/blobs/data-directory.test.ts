@@ -71,7 +71,7 @@ async function intactIndexes(store: BlockStore, testBlocks: ReturnType<typeof bl
 }
 
 describe('BlockStore in a data directory', () => {
-  test('restores every block after a restart, even if writes were pending at close', async () => {
+  test('BlockStore restores every block after a restart, even if writes were pending at close', async () => {
     const [one, two] = [blocks(200), blocks(70, 200)];
     for (const part of [one, two]) {
       const store = await open();
@@ -97,7 +97,7 @@ describe('BlockStore in a data directory', () => {
     await store.close();
   });
 
-  test('ignores corrupted, truncated and unwritten blocks when it reopens the directory', async () => {
+  test('BlockStore ignores corrupted, truncated and unwritten blocks when it reopens the directory', async () => {
     const testBlocks = blocks(100);
     const store = await open();
     await fill(store, testBlocks);
@@ -116,7 +116,7 @@ describe('BlockStore in a data directory', () => {
     await next.close();
   });
 
-  test('locks the data directory against other nodes until the store is closed', async () => {
+  test('BlockStore locks the data directory against other nodes until the store is closed', async () => {
     const store = await open();
     await fill(store, blocks(70));
     expect(await captureAsyncError(open().then(() => undefined))).toMatchObject({
@@ -127,7 +127,7 @@ describe('BlockStore in a data directory', () => {
     await (await open()).close();
   });
 
-  test('fails with DISK_FAILED if the data directory path is a regular file', async () => {
+  test('BlockStore fails with DISK_FAILED if the data directory path is a regular file', async () => {
     writeFileSync(directory, 'a file');
     expect(await captureAsyncError(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
   });
@@ -156,7 +156,7 @@ test('ensureDirectory follows a link to a directory, and rejects dangling links 
 });
 
 test(
-  'ensureDirectory throws instead of looping when the parent does not allow new directories',
+  'ensureDirectory throws instead of looping forever if directories cannot be created in the parent directory',
   requires('linux'),
   () => {
     for (const path of ['/proc/grades', '/proc/grades/of/2026'])

@@ -87,7 +87,7 @@ describe('BlockStore', () => {
     expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
   });
 
-  test('allocates a bounded number of pages when reading across a large file', async () => {
+  test('BlockStore allocates a bounded number of memory pages while reading a large file', async () => {
     const alloc = vi.spyOn(Buffer, 'alloc');
     const hashes = await putBlocks();
     for (let block = 0; block < hashes.length; block += 150)
@@ -109,7 +109,7 @@ describe('BlockStore', () => {
     });
   });
 
-  test('surfaces an exception in a callback as an uncaught exception instead of rejecting a waiting upload', async () => {
+  test('BlockStore reports an exception in a callback as uncaught instead of failing a pending upload', async () => {
     const others = process.listeners('uncaughtException');
     process.removeAllListeners('uncaughtException');
     onTestFinished(() => others.forEach((listener) => process.on('uncaughtException', listener)));
@@ -172,7 +172,7 @@ describe('indexFile and DownloadWriter', () => {
     return file;
   };
 
-  test('reconstructs a shared file after the original is deleted', async () => {
+  test('a shared file can be reconstructed from stored blocks after the original is deleted', async () => {
     const bytes = seededBytes(3 * MiB + 5);
     const { metahash, size, chunkCount } = await indexFile(store, put(bytes), 'film');
     rmSync(join(directory, 'film'));
@@ -182,7 +182,7 @@ describe('indexFile and DownloadWriter', () => {
     expect(readdirSync(directory)).toEqual(['got']);
   });
 
-  test('reconstructs a file whose chunks are duplicated or stored out of order', async () => {
+  test('a file can be reconstructed even if its chunks are duplicated or stored out of order', async () => {
     const bytes = seededBytes(5 * MiB + 5);
     bytes.fill(7, MiB, 2 * MiB);
     const chunks: Uint8Array[] = [];
@@ -207,7 +207,7 @@ describe('indexFile and DownloadWriter', () => {
     expect(statSync(join(directory, 'got', 'copy')).ino).not.toBe(first);
   });
 
-  test('rejects a file that changes while it is being read', async () => {
+  test('indexFile rejects a file that changes while it is being read', async () => {
     const file = put(seededBytes(3 * MiB));
     const waitForCapacity = store.waitForCapacity.bind(store);
     store.waitForCapacity = () => {
@@ -220,7 +220,7 @@ describe('indexFile and DownloadWriter', () => {
     });
   });
 
-  test('rejects an empty file, a directory, a missing file and an overlong name with specific errors', async () => {
+  test('indexFile rejects an empty file, a directory, a missing file and an overlong name with specific errors', async () => {
     expect(await captureAsyncError(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
       code: 'INVALID_FILE',
       message: 'cannot share film: the file is empty',
@@ -238,7 +238,7 @@ describe('indexFile and DownloadWriter', () => {
     });
   });
 
-  test('rejects a file without read permission', async () => {
+  test('indexFile rejects a file without read permission', async () => {
     const file = put(seededBytes(5));
     chmodSync(file, 0);
     const rejection = asUnprivilegedUser(() => captureAsyncError(indexFile(store, file, 'film')));
@@ -248,7 +248,7 @@ describe('indexFile and DownloadWriter', () => {
     });
   });
 
-  test('keeps a partial download out of the downloads directory and deletes it when discarded', async () => {
+  test('DownloadWriter keeps a partial download out of the downloads directory and deletes it when the download is discarded', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
     hashTree.addBlock((await read(metahash)) as Uint8Array);
@@ -263,7 +263,7 @@ describe('indexFile and DownloadWriter', () => {
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
-  test('removes the partial files of killed nodes when it saves a download', async () => {
+  test('DownloadWriter removes partial files left by killed nodes when it saves a download', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const { pid } = spawnSync(process.execPath, ['-e', '']); // This process ID belongs to a process that has exited.
     const own = basename(makePartialPath(directory));
@@ -282,7 +282,7 @@ describe('indexFile and DownloadWriter', () => {
     expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
   });
 
-  test('fails and leaves no partial file if the downloads directory cannot be created', async () => {
+  test('DownloadWriter fails and leaves no partial file if the downloads directory cannot be created', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     writeFileSync(join(directory, 'got'), 'a file');
     expect(

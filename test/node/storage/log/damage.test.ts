@@ -41,7 +41,7 @@ function expectAppendable(disk: TestLogDisk, texts: readonly string[]): void {
 }
 
 describe('log recovery with a damaged tail', () => {
-  test('recovers every complete message without reporting data loss when the last group is truncated at any byte', () => {
+  test('log recovery restores every complete message without reporting data loss if the last write is truncated at any byte', () => {
     const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let end = lastGroup; end <= intact.newest.bytes.length; end++) {
@@ -59,7 +59,7 @@ describe('log recovery with a damaged tail', () => {
     );
   });
 
-  test('treats zeroed sectors as corruption before a reboot and as possible data loss after a reboot', () => {
+  test('log recovery treats zeroed sectors as corruption if the machine has not rebooted, and as possible data loss if it has', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -76,7 +76,7 @@ describe('log recovery with a damaged tail', () => {
     expectAppendable(disk, read.texts);
   });
 
-  test('reports possible data loss and returns no corrupt message when any bit of the last group is flipped', () => {
+  test('log recovery reports possible data loss and returns no corrupt message if any bit of the last write is flipped', () => {
     const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = lastGroup; at < intact.newest.bytes.length; at++)
@@ -92,7 +92,7 @@ describe('log recovery with a damaged tail', () => {
     ]);
   });
 
-  test('ignores an uncommitted segment that follows a damaged tail', () => {
+  test('log recovery ignores an uncommitted segment file that follows a segment with a damaged tail', () => {
     const { disk, lastGroup } = killedLog();
     disk.newest.bytes[lastGroup + 30] = 0;
     const { dataLossReason } = openLog(disk.afterKill()).store;
@@ -101,7 +101,7 @@ describe('log recovery with a damaged tail', () => {
     expect(openLog(disk.afterKill()).store.dataLossReason).toBe(dataLossReason);
   });
 
-  test('scans past a damaged record quickly even if later messages resemble group headers', () => {
+  test("log recovery scans past a damaged record quickly even if later messages resemble the log's own headers", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -116,7 +116,7 @@ describe('log recovery with a damaged tail', () => {
     expect(again.dataLossReason).toMatch(/^the end of the log was damaged/);
   });
 
-  test('the log keeps reporting possible data loss across crashes until a new incarnation is saved', () => {
+  test('the log keeps reporting possible data loss across crashes until the node saves a new log ID (incarnation)', () => {
     const { disk, lastGroup } = killedLog();
     const damaged = flipBit(disk, lastGroup + 20, 1);
     const { store } = openLog(damaged);
@@ -156,7 +156,7 @@ describe('log recovery with a flipped bit or a zeroed sector at any offset', () 
     ['was closed before a reboot', true, 'boot-2'],
     ['was left by a killed process', false, 'boot-1'],
     ['was left by a machine crash', false, 'boot-2'],
-  ])('never loses messages silently from a damaged log that %s', (_, isClosed, bootId) => {
+  ])('log recovery never silently loses messages from a damaged log that %s', (_, isClosed, bootId) => {
     const intact = new TestLogDisk();
     const { store } = openLog(intact);
     saveEach(intact, store, range(1, 30));
@@ -180,7 +180,7 @@ describe('log recovery with a damaged header in the newest segment', () => {
     [512, 8],
     [4_096, 69],
   ])(
-    'rejects a segment whose first %i bytes are zeroed, but salvages the messages from number %i on',
+    'the log rejects a segment whose first %i bytes are zeroed, but messages from number %i onward can be salvaged',
     (bytes, first) => {
       const disk = new TestLogDisk();
       saveEach(disk, openLog(disk).store, range(1, 100));
@@ -193,7 +193,7 @@ describe('log recovery with a damaged header in the newest segment', () => {
     },
   );
 
-  test('reports a truncated header in a committed second segment as corruption', () => {
+  test('log recovery reports a truncated header in a committed second segment as corruption', () => {
     const disk = logWithNewSegment();
     disk.newest.bytes = disk.newest.bytes.slice(0, 40);
     expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000002\.segment is damaged/);
@@ -201,7 +201,7 @@ describe('log recovery with a damaged header in the newest segment', () => {
 });
 
 describe('log recovery with damage before synced messages', () => {
-  test('either rejects the log or recovers every message when a bit is flipped at any offset', () => {
+  test('log recovery either rejects the log or restores every message if a bit is flipped at any offset', () => {
     const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = 0; at < lastGroup; at++)

@@ -28,7 +28,7 @@ async function writeLog(ids: readonly number[]): Promise<void> {
 }
 
 describe('LogStore on a real directory', () => {
-  test('restores the messages and continues their positions after the log is reopened', async () => {
+  test('LogStore restores its messages and continues numbering them after the log is reopened', async () => {
     await writeLog(range(1, 100));
     await writeLog(range(101, 200));
     const { store, read } = openLog(openLogDirectory(directory));
@@ -37,7 +37,7 @@ describe('LogStore on a real directory', () => {
     await close(store);
   });
 
-  test('keeps appending to the first segment after the node is killed repeatedly', async () => {
+  test('LogStore keeps appending to the first segment file after the node is killed repeatedly', async () => {
     for (const id of [1, 2, 3]) {
       const { store, read } = openLog(openLogDirectory(directory));
       expect(read.texts).toEqual(textsOf(range(1, id - 1)));
@@ -58,7 +58,7 @@ describe('LogStore on a real directory', () => {
     await close(store);
   });
 
-  test('detects that the log is a copy even if the original was deleted', async () => {
+  test('LogStore detects that its directory is a copy even if the original was deleted', async () => {
     await writeLog([1]);
     const backup = `${logDirectory(directory)}.backup`;
     cpSync(logDirectory(directory), backup, { recursive: true, preserveTimestamps: true });
@@ -71,7 +71,7 @@ describe('LogStore on a real directory', () => {
 describe('compactLog', () => {
   const options = { retention: {}, now: Date.now, random: () => 5 };
 
-  test('preserves positions, messages and metadata without reporting data loss', async () => {
+  test('compactLog preserves positions, messages and metadata without reporting data loss', async () => {
     await writeLog(range(1, 50));
     const { store: writer } = openLog(openLogDirectory(directory));
     for (let i = 0; i < 1_000; i++) writer.setMetadata('peer/a', String(i));
@@ -92,7 +92,7 @@ describe('compactLog', () => {
     await close(store);
   });
 
-  test('removes messages that exceed the age limit', async () => {
+  test('compactLog removes messages that exceed the age limit', async () => {
     await writeLog(range(1, 20));
     await compactLog(directory, { ...options, retention: { age: 60_000 } });
     const { store, read } = openLog(openLogDirectory(directory));
@@ -100,7 +100,7 @@ describe('compactLog', () => {
     await close(store);
   });
 
-  test('removes the oldest messages until the log fits the size limit', async () => {
+  test('compactLog removes the oldest messages until the log fits the size limit', async () => {
     const { store } = openLog(openLogDirectory(directory));
     for (const id of range(1, 2_000)) store.append(message(id, 'x'.repeat(1_000)));
     await close(store);
@@ -109,7 +109,7 @@ describe('compactLog', () => {
     expect(sizeOf()).toBeGreaterThan(700_000);
   });
 
-  test('deletes the partial new log when compaction fails', async () => {
+  test('compactLog deletes the partial new log when compaction fails', async () => {
     await writeLog(range(1, 20));
     const random = () => {
       throw new Error('no room');
@@ -118,7 +118,7 @@ describe('compactLog', () => {
     expect(readdirSync(directory).filter((name) => name.startsWith('log.n'))).toEqual([]);
   });
 
-  test('deletes the old log only after the rename of the new log is synced', async () => {
+  test('compactLog deletes the old log only after the rename of the new log is synced', async () => {
     await writeLog([1]);
     const calls: string[] = [];
     for (const name of ['fsyncSync', 'renameSync', 'rmSync'] as const) {
@@ -137,7 +137,7 @@ describe('compactLog', () => {
     expect(calls.slice(-5)).toEqual(['fsyncSync', 'renameSync', 'renameSync', 'fsyncSync', 'rmSync']);
   });
 
-  test('openLogDirectory completes a compaction that was interrupted between renames, and discards one interrupted earlier', async () => {
+  test('openLogDirectory completes a compaction that was interrupted between renames, and discards a compaction interrupted earlier', async () => {
     await writeLog(range(1, 5));
     cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
     renameSync(logDirectory(directory), logDirectory(directory, 'old'));

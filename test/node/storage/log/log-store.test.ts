@@ -19,7 +19,7 @@ const MESSAGES: readonly StoredMessage[] = [
 ];
 
 describe('LogStore', () => {
-  test('restores every kind of message unchanged and at its original position', () => {
+  test('LogStore restores every kind of message unchanged and at its original position', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     const positions = MESSAGES.map((each) => store.append(each));
@@ -36,7 +36,7 @@ describe('LogStore', () => {
     ]);
   });
 
-  test('restores the latest value of each metadata key and omits deleted keys', () => {
+  test('LogStore restores the latest value of each metadata key and omits deleted keys', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     store.setMetadata('peer/a', 'learned');
@@ -53,7 +53,7 @@ describe('LogStore', () => {
     ]);
   });
 
-  test('reports a message as saved only after its sync, and shares syncs among 64 concurrent writers', () => {
+  test('LogStore reports a message as saved only after its sync, and shares syncs among 64 concurrent writers', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     let [saved, syncsRead, onDisk] = [0, -1, new Set<string>()];
@@ -79,7 +79,7 @@ describe('LogStore', () => {
     expect(disk.syncs).toBeLessThanOrEqual(21);
   });
 
-  test('never advances savedEnd past the messages that survive a power failure', () => {
+  test('LogStore never advances savedEnd past the messages that survive a power failure', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     for (const id of range(1, 30)) {
@@ -127,7 +127,7 @@ describe('LogStore', () => {
 });
 
 describe('LogStore on a failing disk', () => {
-  test('reports a full disk to waiters, keeps the saved messages, and resumes when space is freed', () => {
+  test('LogStore reports a full disk to waiting callers, keeps the saved messages, and resumes when space is freed', () => {
     const found = new Set<string>();
     for (const room of range(0, 90)) {
       const disk = new TestLogDisk();
@@ -164,7 +164,7 @@ describe('LogStore on a failing disk', () => {
     ]);
   });
 
-  test('does not accumulate segment files when the node restarts repeatedly on a full disk', () => {
+  test('LogStore does not accumulate segment files when the node restarts repeatedly on a full disk', () => {
     let disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1]);
     for (let start = 0; start < 10; start++) {
@@ -176,7 +176,7 @@ describe('LogStore on a failing disk', () => {
     expect(openLog(disk).read.texts).toEqual(textsOf([1]));
   });
 
-  test('rejects all writes after a failed sync, even if the disk recovers', () => {
+  test('LogStore rejects all writes after a failed sync, even if the disk recovers', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);

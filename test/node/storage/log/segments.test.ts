@@ -25,7 +25,7 @@ function segmentedLog(options: Partial<LogStoreOptions> = {}, count = 200): Open
 }
 
 describe('log segments', () => {
-  test('deletes the oldest segments beyond the size limit and preserves positions, next IDs and metadata', () => {
+  test('the log deletes the oldest segments beyond the size limit and preserves positions, next IDs and metadata', () => {
     const { disk, store } = segmentedLog({}, 1_000);
     const total = [...disk.files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
     expect(total).toBeLessThanOrEqual(100_000);
@@ -41,7 +41,7 @@ describe('log segments', () => {
     expect(again.metadata.get('name')).toBe('Ann');
   });
 
-  test('deletes a segment when all of its messages exceed the age limit', () => {
+  test('the log deletes a segment when all of its messages exceed the age limit', () => {
     const disk = new TestLogDisk();
     let now = 0;
     const { store } = openLog(disk, { retention: { age: 80_000 }, now: () => now });
@@ -54,7 +54,7 @@ describe('log segments', () => {
     expect(retained).toBeLessThanOrEqual((1.2 * 80_000) / 500);
   });
 
-  test('skips old segments when only the newest messages are requested', () => {
+  test('the log skips old segments when only the newest messages are requested', () => {
     const { disk } = segmentedLog({ retention: { bytes: 1_000_000 } }, 1_000);
     const { store, read } = openLog(disk, {}, 300);
     expect(read.messages.length).toBeGreaterThanOrEqual(300);
@@ -63,7 +63,7 @@ describe('log segments', () => {
     expect([openLog(disk).read.start, store.end]).toEqual([0, 1_001]);
   });
 
-  test('syncs a segment before committing the next segment, even in interval mode', () => {
+  test('the log syncs a segment before committing the next segment, even in the sync mode "interval"', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval', retention: { bytes: 100_000 } });
     for (const id of range(1, 60)) {
@@ -76,7 +76,7 @@ describe('log segments', () => {
     expect(disk.files.size).toBe(3);
   });
 
-  test('recovers from a crash at any point while a new segment is being created', () => {
+  test('the log recovers from a crash at any point while a new segment is being created', () => {
     const { disk } = segmentedLog({ retention: {} }, 3);
     // The age limit forces a new segment.
     const { store: last } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 });
@@ -102,7 +102,7 @@ describe('log segments', () => {
     ]);
   });
 
-  test('the log has no missing segment after a power failure undoes the deletions of a killed process', () => {
+  test('the log has no missing segment if a power failure undoes segment deletions made by a killed process', () => {
     const { disk } = segmentedLog({}, 190);
     const [oldest] = [...disk.files.keys()].sort() as [string];
     const removeMany = (on: TestLogDisk): void => {
@@ -121,7 +121,7 @@ describe('log segments', () => {
     } while (next.step());
   });
 
-  test('names the missing segment in the error when the log has a gap', () => {
+  test('the error for a log with a gap names the missing segment file', () => {
     const { disk } = segmentedLog();
     const names = [...disk.files.keys()].sort();
     disk.files.delete(names[2] as string);
@@ -131,7 +131,7 @@ describe('log segments', () => {
     });
   });
 
-  test('rejects a log that mixes segments from different backups', () => {
+  test('opening a log fails if it mixes segment files from different backups', () => {
     const [old, later] = [segmentedLog({}, 30).disk, segmentedLog({}, 60).disk];
     const first = segmentName(1);
     later.files.set(first, old.files.get(first) as never);
@@ -141,7 +141,7 @@ describe('log segments', () => {
 });
 
 describe('detection of possible data loss', () => {
-  test('reports possible data loss for a copied log until the log is written to', () => {
+  test('a copied log reports possible data loss until it is written to', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -159,7 +159,7 @@ describe('detection of possible data loss', () => {
     expect(openLog(copy).read.texts).toEqual(textsOf([1, 2, 3]));
   });
 
-  test('reports possible data loss in interval mode after a power failure, but not after a process crash', () => {
+  test('a log in the sync mode "interval" reports possible data loss after a power failure, but not after a process crash', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1, 2, 3]);
@@ -170,7 +170,7 @@ describe('detection of possible data loss', () => {
     expect(openLog(disk.afterPowerLoss()).store.dataLossReason).toBeUndefined();
   });
 
-  test('reports no data loss after a power failure when every write was synced', () => {
+  test('the log reports no data loss after a power failure when every write was synced', () => {
     const disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1, 2, 3]);
     const { store, read } = openLog(disk.afterPowerLoss());
