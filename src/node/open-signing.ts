@@ -47,8 +47,8 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
   const keys = files.trustedKeys === undefined ? undefined : new KeyListFile(files.trustedKeys);
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
   const isHistoryComplete = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
-  // By default, the key is either stored next to the log or not persisted at all. If the log is lost, the key is
-  // therefore lost too.
+  // Unless the user specifies a key file, the key is stored next to the log or is not stored at all. In both cases,
+  // losing the log also means losing the key.
   const isLostWithKey = files.key === undefined;
   return { signatures: new ProtobufSignatureScheme(host), keys, isHistoryKnown: isHistoryComplete && isLostWithKey };
 }
@@ -136,8 +136,8 @@ export class KeyListFile extends Map<string, Uint8Array> {
       this.version = version;
       for (const [name, key] of parseKeyList(text, this.path)) if (!this.has(name)) this.set(name, key);
     } catch {
-      // The file is probably being written and will change again. Until then, rumors from the unknown name are dropped
-      // with a warning.
+      // The trusted keys file is probably being written, and will be reloaded when it changes again. Until then, rumors
+      // from unlisted nodes are dropped with a warning.
     }
   }
 }

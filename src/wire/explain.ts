@@ -27,7 +27,10 @@ export interface Explanation {
   readonly json?: JsonPacket;
 }
 
-/** Whether a node accepts or drops a datagram, based only on stateless checks. */
+/**
+ * Whether a node would accept or drop a datagram, judging only by the datagram's bytes. Checks that depend on what the
+ * node has received before are not applied.
+ */
 type Disposition =
   | { readonly dropped: false; readonly kind: (Packet | Bundle)['kind'] }
   | { readonly dropped: true; readonly reason: DropReason; readonly message: string };

@@ -25,7 +25,10 @@ export const API_EVENT_KINDS = Object.fromEntries(
   EVENT_KINDS.map((kind) => [kind, stringToEnum(ApiKind, kind)]),
 ) as Readonly<Record<EventKind, ApiKind>>;
 
-/** Converts the event kinds of a request. An empty list selects all kinds. Throws INVALID_REQUEST for unknown kinds. */
+/**
+ * Converts the protobuf EventKind values in a request to the set of internal event kinds that they select. An empty
+ * list selects all kinds. Throws INVALID_REQUEST if a value is unknown.
+ */
 export function toEventKinds(requested: readonly ApiKind[]): ReadonlySet<EventKind> {
   const kinds = requested.map((number) => {
     const kind = EVENT_KINDS.find((candidate) => API_EVENT_KINDS[candidate] === number);

@@ -43,7 +43,10 @@ export function toMessage(
   };
 }
 
-/** Estimates the encoded size of a message, in bytes. Non-ASCII text can be up to three times larger. */
+/**
+ * Estimates the encoded size of a message, in bytes. For non-ASCII text, the actual size can be up to three times the
+ * estimate.
+ */
 export function estimateMessageBytes(entry: LogEntry): number {
   return entry.text.length + entry.origin.length + 48;
 }
@@ -52,7 +55,7 @@ export function estimateMessageBytes(entry: LogEntry): number {
 export interface EntryFilter {
   readonly kind: LogEntryKind | undefined;
   readonly origin: string | undefined;
-  /** Name of a node that must be the origin or the destination of the private message. */
+  /** If set, matches only the private messages that were sent by or to the node with this name. */
   readonly conversation: string | undefined;
 }
 

@@ -21,7 +21,10 @@ export interface PageSizeLimits {
 /** Page size limits for lists of small items. */
 const DEFAULT_PAGE_LIMITS: PageSizeLimits = { defaultSize: 1_000, maxSize: 10_000 };
 
-/** Returns the requested page size, after applying the default and the maximum. Throws INVALID_REQUEST if negative. */
+/**
+ * Returns the requested page size, after applying the default and the maximum. Throws INVALID_REQUEST if the requested
+ * size is negative.
+ */
 export function resolvePageSize(
   { pageSize }: Pick<PageRequest, 'pageSize'>,
   { defaultSize, maxSize }: PageSizeLimits = DEFAULT_PAGE_LIMITS,

@@ -27,7 +27,7 @@ export interface StartPosition {
 /** The base-64 alphabet of resume tokens. */
 const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz~';
 const CODES = new TextEncoder().encode(DIGITS);
-// Character offsets at which the three fields of a token end.
+// Character offsets at which the three fields of a resume token end.
 const [POSITION_END, CHECKSUM_END, INCARNATION_END] = [7, 12, 17];
 
 /** Reusable buffer for the character codes of a token. Encoding must be fast because every message has a token. */
@@ -112,7 +112,7 @@ function hashIncarnation(incarnation: string): number {
   return cachedHash.id;
 }
 
-/** Checksum value that stands for an entry that is no longer retained. */
+/** Placeholder checksum for a log entry that is no longer retained. */
 const NO_CHECKSUM = 0;
 
 /**

@@ -41,7 +41,7 @@ export class ConnectionLimit {
     idlest.destroy();
   }
 
-  /** Stops tracking a connection that has closed or has been handed over to a protocol server. */
+  /** Stops tracking a connection that has closed or has been handed over to the gRPC or HTTP server. */
   remove(connection: Connection): void {
     this.calls.delete(connection);
     this.idle.delete(connection);

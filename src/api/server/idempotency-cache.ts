@@ -5,7 +5,7 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import { apiError } from '../api-error.js';
 
 interface CacheEntry<Result> {
-  /** Fingerprint of the request. Storing the request itself could take 8 KiB per entry. */
+  /** Hash of the request. Only the hash is stored, because the request itself can be as large as 8 KiB. */
   readonly request: number;
   readonly getResult: () => Promise<Result>;
 }

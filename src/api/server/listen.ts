@@ -75,7 +75,7 @@ export interface ListeningServer extends GrpcServer, BoundPort {
   readonly connections: ConnectionLimit;
   /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
-  /** The dispatcher that access control installed on the port, or undefined if there is no access control. */
+  /** The dispatcher that routes the port's connections by protocol. Undefined if access control is disabled. */
   readonly sharedPort: SharedPort | undefined;
 }
 
@@ -157,8 +157,9 @@ function toUnaryHandler({ call }: RpcMethod) {
 }
 
 /**
- * Returns a callback that records calls rejected by access control. Unknown methods are not recorded, because
- * unauthenticated clients could otherwise create unlimited metric labels.
+ * Returns a callback that records metrics for calls that access control rejects. Calls to unknown methods are not
+ * recorded. The method name is a metric label, so an unauthenticated client could otherwise create any number of time
+ * series.
  */
 function observeRejections(
   methods: readonly RpcMethod[],
@@ -238,7 +239,10 @@ const confirmStreamEnds: ServerInterceptor = (method, call) => {
   });
 };
 
-/** Calls `pass` after two round trips, unless the stream has been reset. The library reports a reset by itself. */
+/**
+ * Calls `pass` after two HTTP/2 ping round trips, unless the client has reset the stream by then. A reset needs no
+ * handling here because the gRPC library reports it.
+ */
 function confirmEnd(stream: ServerHttp2Stream, pass: () => void): void {
   const { session } = stream;
   if (stream.closed || session === undefined) return;

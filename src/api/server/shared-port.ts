@@ -51,11 +51,15 @@ export class SharedPort {
 
   /** Dispatches all future connections that do not use HTTP/2 to `http`. */
   serveHttp(http: HttpServer): void {
-    http.emit('listening'); // An HTTP server tracks connections and enforces their timeouts only after this event.
+    // A Node.js HTTP server tracks connections and enforces timeouts only after `listening` is emitted.
+    http.emit('listening');
     this.http = http;
   }
 
-  /** Dispatches the connections of an additional listener in the same way. */
+  /**
+   * Accepts connections from an additional listener, and dispatches each one to the gRPC, HTTP/1.1 or TLS server
+   * according to its first bytes.
+   */
   share(listener: Server): void {
     listener.on('connection', (socket: Socket) => this.accept(socket));
   }

@@ -234,7 +234,10 @@ function getUntestedResults(results: readonly RequirementResult[]): readonly Req
   );
 }
 
-/** Sorts results by the chapter of docs/guides/write-a-node that introduces their requirement, so that prerequisites come first. */
+/**
+ * Sorts test results in the order in which the tutorial (docs/guides/write-a-node) covers the tested requirements.
+ * Later chapters build on earlier ones, so the most basic requirements come first.
+ */
 export function sortByGuideOrder<T extends { readonly requirement: Requirement }>(results: readonly T[]): readonly T[] {
   return results.toSorted((one, other) => getChapterIndex(one.requirement) - getChapterIndex(other.requirement));
 }

@@ -28,12 +28,13 @@ interface SearchLocation {
   readonly file: string;
   /** Name of the student or group that owns this location. */
   readonly name: string;
-  /** Whether this location may contain a whole class. False once an enclosing directory has been split by student. */
+  /** Whether this location may contain the submissions of several students. False within one student's files. */
   readonly isClass: boolean;
   readonly depth: number;
   /**
-   * Remaining extraction budget, which is shared with the enclosing archive. It is undefined outside archives. It is
-   * also undefined at the top level of a student's files, so that each student gets a separate budget.
+   * Limit on how much more data may be extracted from archives at this location. Nested archives count against the
+   * limit of the enclosing archive. If undefined, the next archive starts with a new limit. The field is cleared for
+   * each student in a class archive, so that one student cannot use up the limit for the others.
    */
   readonly budget?: ExtractionBudget | undefined;
 }

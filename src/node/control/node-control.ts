@@ -51,8 +51,8 @@ export interface NodeClock {
   /** Schedules a callback to run after `ms` milliseconds on this clock. Returns a function that cancels the timer. */
   after(ms: number, act: () => void): () => void;
   /**
-   * Marks the start of a wait at this node, which allows virtual time to advance. Returns a function that marks the end
-   * of the wait.
+   * Signals that a caller has started waiting on this node, which allows virtual time to advance. Returns a function to
+   * call when the wait ends.
    */
   beginWait(): () => void;
 }

@@ -8,8 +8,8 @@ import type { LogFields } from './log-options.js';
 import type { Logger } from './logger.js';
 
 /**
- * Returns the event kinds to subscribe to at the logger's level. Dropped packets are included at every level because a
- * forged rumor causes a warning.
+ * Returns the event kinds to subscribe to at the logger's level. Events for dropped packets are included at every
+ * level, because they reveal forged rumors, which are logged as warnings.
  */
 export function loggedKinds(logger: Logger): ReadonlySet<EventKind> {
   const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped'];
@@ -48,7 +48,8 @@ class SignatureWarnings {
   ) {}
 
   add({ rumor, reason, from }: NodeEvent & { kind: 'dropped' }): void {
-    if (rumor === undefined || reason === 'forked') return; // Forks have a separate warning.
+    // Conflicting rumors from one origin (forks) are reported by a separate warning.
+    if (rumor === undefined || reason === 'forked') return;
     // Honest nodes send unsigned route rumors (K10 in docs/reference/protocol.md).
     if (reason === 'unsigned' && rumor.text === '') return;
     const now = this.now();

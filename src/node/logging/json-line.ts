@@ -8,7 +8,8 @@ interface LogEntry {
 }
 
 /**
- * Returns the fields that every JSON line contains, so that all output of a container can be parsed in the same way.
+ * Returns the fields that every JSON log line contains, so that a log collector can parse all of a container's output
+ * with one schema.
  */
 export function commonJsonLogFields({ node, level, message }: LogEntry): object {
   return { timestamp: new Date().toISOString(), level, node, message };

@@ -61,8 +61,8 @@ const LINE_PREFIX = new RegExp(
 );
 
 /**
- * Maximum number of candidate prefixes to try in one line. Text that a logging library adds rarely contains more words
- * that look like a prefix.
+ * Maximum number of keyword matches, such as `DSDV`, to try when searching a line for the start of the protocol output.
+ * A logging library rarely adds more such words than this.
  */
 const MAX_PREFIX_MATCHES = 4;
 

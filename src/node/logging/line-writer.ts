@@ -28,8 +28,8 @@ export class LineWriter {
     private readonly fd: number,
     private readonly onLoss: (reason: string) => void = () => {},
   ) {
-    // Node.js makes a pipe non-blocking only when it opens the pipe as a stream. A blocking write would stall the whole
-    // node, including its signal handlers.
+    // A blocking write would stall the whole node, including its signal handlers. Accessing `process.stdout` or
+    // `process.stderr` makes Node.js switch the underlying pipe to non-blocking mode.
     const stream = fd === 1 ? () => process.stdout : fd === 2 ? () => process.stderr : undefined;
     if (stream !== undefined && isPipe(fd)) stream().on('error', () => {});
   }

@@ -64,10 +64,7 @@ export class MetricRegistry {
     return (seconds, labels = {}) => histogram.observe(labels, seconds);
   }
 
-  /**
-   * Builds prom-client options that register a metric only here, and not in prom-client's process-wide default
-   * registry.
-   */
+  /** Builds prom-client options that add a metric to this registry instead of to the process-wide default registry. */
   private configure({ name, help, labelNames = [] }: MetricDescription) {
     return { name, help, labelNames: [...labelNames], registers: [this.registry] };
   }

@@ -35,7 +35,10 @@ const PROGRESS_INTERVAL_MS = 100;
 /** Maximum amount of data to buffer while the disk is full. Beyond this limit, the node stops accepting messages. */
 const MAX_BUFFERED_BYTES = 1_048_576;
 
-/** Prefix of the metadata keys that store each origin's `impliedRange`. The origin's name follows the prefix. */
+/**
+ * Prefix of the metadata keys that store, for each origin, the range of route rumor IDs that were never received but
+ * are implied by a signature. The origin's name follows the prefix.
+ */
 export const IMPLIED_RANGE_KEY_PREFIX = 'vouched/';
 /** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
@@ -196,7 +199,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.deferredPositions = 0;
     for (const act of deferred) act();
     store.flush();
-    // Check here too, because the failed write may have had no waiter to report the error.
+    // Check for a disk failure here too, because no callback may have been waiting for the write that failed.
     if (store.failure !== undefined) return this.fail(store.failure);
     if (this.saveCallbacks.length > 0) this.runWhenSaved(this.saveCallbacks.splice(0));
     if (this.announcedEnd === store.end) return;

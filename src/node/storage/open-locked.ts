@@ -8,13 +8,17 @@ import { text } from 'node:stream/consumers';
 
 /** Flags that lock a file while opening it: O_EXLOCK and O_NONBLOCK on macOS, and libuv's UV_FS_O_EXLOCK on Windows. */
 const LOCKING_FLAGS: Partial<Record<NodeJS.Platform, number>> = { darwin: 0x24, win32: 0x1000_0000 };
-/** Error codes with which macOS and Windows report that the file is already locked. */
+/**
+ * Error codes that indicate that a file could not be opened because it is already locked: EAGAIN on macOS and EBUSY on
+ * Windows.
+ */
 const LOCKED_CODES = ['EAGAIN', 'EBUSY'];
 
 /**
- * Opens or creates a file and locks it until the file is closed. Other file system errors propagate to the caller.
+ * Opens or creates a file and locks it exclusively until the file is closed.
  *
  * @returns The file descriptor, or undefined if the file is already locked.
+ * @throws The file system error if the file cannot be opened for any other reason.
  */
 export async function openLocked(path: string): Promise<number | undefined> {
   const flags = LOCKING_FLAGS[process.platform];

@@ -67,8 +67,8 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
 }
 
 /**
- * Opens the log store and adds the directory to any error message, because each node in a network has its own
- * directory.
+ * Opens the log store. Error messages include the data directory, so that the user can tell which node of a network
+ * failed.
  */
 function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader): LogStore {
   const { clock, directory, messages } = options;

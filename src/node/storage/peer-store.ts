@@ -10,7 +10,7 @@ import type { LogStore } from './log/log-store.js';
 
 const PEER_PREFIX = 'peer/';
 const ORIGIN_PREFIX = 'origin/';
-/** Metadata key that stores `RestoredState.losses`. */
+/** Metadata key that records which rumors the log has lost: only this node's own rumors, or rumors from any origin. */
 export const DATA_LOSS_SCOPE_KEY = 'losses';
 
 /**
@@ -28,7 +28,7 @@ interface StoredOrigin {
   readonly nextHop: string;
   /** The origin's hex-encoded public key, or an empty string if the key is unknown. */
   readonly key: string;
-  /** The hex-encoded `RestoredOrigin.nextHash`, or an empty string if the hash is unknown. */
+  /** The expected hash of the origin's next rumor in hexadecimal, or an empty string if the hash is unknown. */
   readonly nextHash: string;
 }
 

@@ -272,7 +272,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       },
       onFailure: (failure) => {
         this.failure = failure;
-        // Close asynchronously because the failure may have occurred inside `close`.
+        // Close asynchronously, because this failure handler may have been called from within `close`.
         queueMicrotask(() => this.close());
       },
     };

@@ -34,8 +34,9 @@ interface MissingSummary {
 }
 
 /**
- * The objects that show which node has which rumors. The engine provides version vectors. The recorder provides
- * individual arrivals, which are needed if the strategy delivers rumors in any order.
+ * The data sources for determining which rumors each node has received. The engine provides version vectors, which are
+ * sufficient if rumors are delivered in ID order. If the strategy can deliver rumors out of order, the recorder's
+ * record of individual deliveries is used instead.
  */
 interface ObservedNetwork {
   readonly engine: Engine;

@@ -60,7 +60,10 @@ function useLowerBounds({ model, watcher }: NetworkSession, rumor: TrackedRumor 
   }, [watcher, rumor, revision, isLive]);
 }
 
-/** The fraction of nodes that have a rumor at each time, in milliseconds since publication. */
+/**
+ * A curve that shows how a rumor spreads. At `times[i]` milliseconds after publication, the fraction of nodes that have
+ * received the rumor is `mean[i]`.
+ */
 interface ArrivalCurve {
   readonly times: readonly number[];
   readonly mean: readonly number[];

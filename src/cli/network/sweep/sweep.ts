@@ -62,7 +62,10 @@ import {
   resolveRunFlags,
 } from '../read-network-file.js';
 
-/** The runs that belong to one shard, and which of them are still missing. */
+/**
+ * The progress of one shard (a part of a parameter sweep that can be executed separately): the runs that are assigned
+ * to the shard, and those among them that have no result yet.
+ */
 interface ShardRuns {
   readonly needed: readonly PlannedRun[];
   readonly missing: readonly PlannedRun[];

@@ -50,7 +50,7 @@ export class BlockStore {
   /** Buffers of evicted pages, which are available for reuse. */
   private readonly freeBuffers: Buffer[] = [];
   private readonly file: OpenFile;
-  /** Number of slots in use. At startup, the number is a multiple of the page size. */
+  /** Number of block slots in use. At startup, this number corresponds to a whole number of pages. */
   private slots: number;
   /** Number of slots that have been written to the file, counted from the first slot. */
   private savedSlots: number;
@@ -189,7 +189,7 @@ export class BlockStore {
         writeFullySync(fd, this.unsavedBytes(from), from * CHUNK_BYTES);
       journal?.save();
     } catch {
-      // It is too late to report the error. Missing blocks will be downloaded again.
+      // The store is closing, so the write error cannot be reported. The unsaved blocks will be downloaded again.
     }
     journal?.close();
     return this.file.close();

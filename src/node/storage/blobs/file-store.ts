@@ -262,8 +262,7 @@ export function resolveDirectories(directories: Partial<Directories>): Directori
 }
 
 /**
- * Resolves a relative path inside `directory`, also matching alternative spellings of the file name (see
- * `findEquivalentName`).
+ * Resolves a relative path inside `directory`. File names also match if they differ only in Unicode normalization.
  *
  * @throws INVALID_FILE if the path leads outside the directory, including through a symbolic link.
  */
@@ -282,7 +281,10 @@ export async function resolveUnder(directory: string, path: string): Promise<str
   );
 }
 
-/** Resolves a path whose names may be spelled differently on disk. Rejects if no file or several files match. */
+/**
+ * Returns the real path of a file, matching each path component against the names on disk after Unicode normalization.
+ * For example, `é` also matches `e` followed by a combining accent. Rejects if the file is not found.
+ */
 async function findFile(file: string): Promise<string> {
   const directory = await realpath(dirname(file)).catch(() => findFile(dirname(file)));
   return realpath(join(directory, findEquivalentName(basename(file), await readdir(directory)) ?? basename(file)));

@@ -40,7 +40,7 @@ export class OpenFile {
    * Closes the file after all pending I/O has finished. Call this method only once, and do not use the file afterward.
    */
   async close(): Promise<void> {
-    // Loop because a caller may start a sync when its write completes.
+    // Wait in a loop, because a completed write may cause its caller to start another operation, such as a sync.
     while (this.pending.size > 0) await Promise.allSettled(this.pending);
     await call((done) => close(this.fd, () => done(null)));
   }

@@ -23,8 +23,8 @@ export interface Volume {
   readonly fd: number;
   readonly blocks: BlockIndex;
   /**
-   * Number of slots that earlier runs have used. The number is rounded up to whole pages because each run starts a new
-   * page.
+   * Number of block slots that were used before the node last started. The number is rounded up to whole pages because
+   * the node begins a new page at each start.
    */
   readonly slots: number;
   /** Journal that records the blocks added in this run. Undefined for a temporary volume. */
@@ -248,8 +248,9 @@ async function verifyBlocks(fd: number, journal: Buffer, size: number): Promise<
   const file = new OpenFile(fd);
   const page = Buffer.alloc(PAGE_BYTES);
   let number = -1;
-  // Records are normally in slot order, so each page is read once. A page can be read twice if a power failure
-  // truncated `chunks`.
+  // Journal records are normally in slot order, so this loop reads each page of the block file once. If a power failure
+  // truncated the block file, the lost slots were later reused and appear in the journal twice. Their pages are then
+  // read again.
   for (let record = 0; record + RECORD_BYTES <= journal.length; record += RECORD_BYTES) {
     const [slot, bytes] = [journal.readUInt32BE(record), journal.readUInt16BE(record + 4)];
     const hash = journal.toString('hex', record + 6, record + RECORD_BYTES);

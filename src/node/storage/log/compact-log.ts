@@ -58,8 +58,8 @@ class LogCopy implements LogReader {
   }
 
   /**
-   * Copies a message unless it has expired. Route rumors are not copied. Instead, `finish` records that their IDs have
-   * been used.
+   * Copies a message to the new log unless it has expired. Route rumors are not copied. Instead, `finish` records that
+   * their IDs have been used.
    */
   onMessage(record: MessageRecord): void {
     const message = record.read();
@@ -79,7 +79,7 @@ class LogCopy implements LogReader {
   }
 
   /**
-   * Writes the final next IDs and the metadata of the old log, then closes the new log.
+   * Writes each origin's next rumor ID and the old log's metadata to the new log, and then closes the new log.
    *
    * @param dataLossReason The reason why the old log may be missing messages, if any.
    */

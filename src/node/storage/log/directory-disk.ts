@@ -86,8 +86,9 @@ export class DirectoryDisk implements LogDisk {
   /** Called after each file sync with the duration of the sync, in milliseconds. */
   onSync: (ms: number) => void = () => {};
   /**
-   * How far the log had advanced according to the progress marker. The marker is read before the log, because a running
-   * node may advance both in the meantime.
+   * How far the log had advanced according to the progress marker file. The marker must be read before the log.
+   * Otherwise, a running node could advance the marker between the two reads, and the log would appear to have lost
+   * data.
    */
   readonly progress: LogProgress | undefined;
   private progressWrite = Promise.resolve();
@@ -138,7 +139,7 @@ export class DirectoryDisk implements LogDisk {
    * also be new.
    */
   private async renameAndSync(path: string): Promise<void> {
-    // A node that was killed may have renamed the file without syncing the directory.
+    // The file may already have its final name if the node was killed between the rename and the directory sync.
     if (existsSync(`${path}${UNCOMMITTED_SUFFIX}`)) await rename(`${path}${UNCOMMITTED_SUFFIX}`, path);
     await syncDirectory(this.directory);
     await syncDirectory(join(this.directory, '..'));

@@ -33,8 +33,8 @@ export interface LogDisk {
    */
   readonly progress?: LogProgress | undefined;
   /**
-   * Records how far the saved log has advanced. Errors are ignored because they only make an outdated backup harder to
-   * detect.
+   * Records how far the saved log has advanced. Write errors are ignored, because the value is needed only to detect
+   * that the log was overwritten with an old backup.
    */
   recordProgress?(progress: LogProgress, onDone: () => void): void;
 }

@@ -48,8 +48,8 @@ export interface LogStoreOptions {
   /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   readonly now: () => number;
   /**
-   * Returns a random 32-bit unsigned integer. The value salts the checksums so that a message cannot be crafted to look
-   * like a record.
+   * Returns a random 32-bit unsigned integer for salting the log's checksums. The salt prevents an attacker from
+   * crafting message text that recovery would mistake for a log record.
    */
   random(): number;
 }
@@ -93,7 +93,7 @@ export class LogStore {
    * first `append` or `flush`.
    */
   private openGroup: RecordGroup | undefined;
-  /** Callbacks that were passed to `whenSaved` before a new segment had its first group of records. */
+  /** Callbacks that were passed to `whenSaved` before the first write to a new segment was buffered. */
   private readonly earlyWaiters: Waiter[] = [];
   /** Size of the snapshot at the start of the newest segment. */
   private snapshotBytes = 0;
@@ -494,7 +494,10 @@ class SegmentList {
    */
   private readonly removable: string[] = [];
   private isRemoving = false;
-  /** Whether the directory has been synced in this run, which makes the deletions of earlier runs durable. */
+  /**
+   * Whether the log directory has been synced since the node started. The sync makes any segment deletions from before
+   * the restart durable.
+   */
   private isDirectorySynced = false;
   private onClosed: (() => void) | undefined;
   private lastNumber: number;
@@ -559,8 +562,9 @@ class SegmentList {
   /**
    * Deletes the next expired segment. A failed deletion is retried later.
    *
-   * The directory is synced before the first deletion. A killed run may have left unsynced deletions, and an older
-   * segment that reappeared after a power failure would look like a gap in the log.
+   * The directory is synced before the first deletion, because a killed process may have deleted older segments without
+   * syncing. A power failure could bring such a segment back while a newer one stays deleted, and recovery would treat
+   * the gap as corruption.
    */
   private removeNext(): void {
     const [name] = this.removable;

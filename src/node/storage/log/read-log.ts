@@ -191,7 +191,8 @@ class LogRecovery {
     const run = this.state.metadata.get(SHUTDOWN_STATE_KEY) ?? '';
     const [state, bootId] = run.split(' ');
     if (run.startsWith(DATA_LOSS_STATE_PREFIX)) this.dataLossReason ??= run.slice(DATA_LOSS_STATE_PREFIX.length);
-    // Check the progress marker first because it gives a more specific reason than the identity check.
+    // Check the progress marker before the file identity, because the marker gives a more specific reason for data
+    // loss.
     this.checkProgress();
     if (identity !== last.identity) this.dataLossReason ??= 'the log is a copy and may be out of date';
     if (state === 'interval' && (bootId === '' || bootId !== this.disk.bootId))
@@ -199,8 +200,9 @@ class LogRecovery {
   }
 
   /**
-   * Detects an old backup that was copied over the log's files. Overwriting a file in place does not change its
-   * identity.
+   * Detects that the log was overwritten with an old backup, by checking whether the log ends before the position in
+   * the progress marker. Comparing file identities misses this case, because a file that is overwritten in place keeps
+   * its inode.
    */
   private checkProgress(): void {
     const [end, known] = [this.state.position, this.disk.progress?.end ?? 0];

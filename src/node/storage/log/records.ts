@@ -300,8 +300,8 @@ export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): numb
   const length = bodyBytes(bytes, at);
   const end = at + FRAME_BYTES + length;
   if (kind === 0 || kind > LAST_KIND || length > MAX_BODY_BYTES || end > bytes.length) return -1;
-  // Reject bogus group headers without computing a checksum, so that crafted messages cannot slow down the search for a
-  // header.
+  // Reject a group header of the wrong length without computing its checksum. Otherwise, messages that imitate long
+  // headers could slow down recovery.
   if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_HEADER_BYTES) return -1;
   return readUint32(bytes, at) === crc32(bytes, at + 4, end, seed) ? end : -1;
 }
@@ -367,7 +367,7 @@ export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): num
 export function recoverChecksumSeed(bytes: Uint8Array, at: number): number {
   let crc = ~readUint32(bytes, at);
   for (let i = at + GROUP_HEADER_BYTES - 1; i >= at + 4; i--) {
-    // The 256 entries of the first table all have different high bytes.
+    // The high byte identifies an entry of the first CRC table, because all 256 entries have different high bytes.
     const index = CRC_TABLES.findIndex((entry) => entry >>> 24 === crc >>> 24);
     crc = ((crc ^ (CRC_TABLES[index] as number)) << 8) | (index ^ (bytes[i] as number));
   }

@@ -24,7 +24,7 @@ export class AddressBook {
     return this.young.get(port)?.get(host) ?? this.find(host, port);
   }
 
-  /** Number of entries in both generations. */
+  /** Total number of cached addresses in the young and old generations. */
   get size(): number {
     return this.count + countAddresses(this.old);
   }
@@ -63,7 +63,7 @@ interface AddressBookOptions {
   /** Address family of the node's socket. */
   readonly family: 4 | 6;
   readonly isSelf: (host: string, port: number) => boolean;
-  /** Returns the peers that are in use and must keep their identity. Called once per generation. */
+  /** Returns the peers that are in use and must not be evicted from the cache. Called before each eviction. */
   readonly pinned: () => Iterable<UdpPeer>;
 }
 

@@ -165,7 +165,10 @@ function findEntry(nodeList: ReadonlyMap<string, AttachedNode>, name: string): A
   throw invalidSetting(`node "${name}" is not in the list of attached nodes; add it with its addresses`);
 }
 
-/** Identifies the user and process of this run. Other runs see this string when they try to attach the same node. */
+/**
+ * Returns a description of the user and process that started this run. Other runs see the description when they try to
+ * attach a node that this run is using.
+ */
 function describeHolder(): string {
   return `${userInfo().username}@${hostname()} (process ${process.pid})`;
 }
@@ -357,7 +360,7 @@ export class AttachedLinks implements SocketLinks {
 
   /**
    * Returns whether the node has received a probe from each neighbor. Throws INVALID_STATE if the wrong node responded
-   * at a neighbor's address, or if a neighbor is still silent on the last try.
+   * at a neighbor's address, or if this is the final check and a neighbor still has not responded.
    */
   private hasReachedAllNeighbors(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
     const { neighbors = [], unknownSenders = [] } = state ?? {};
@@ -435,8 +438,8 @@ export class AttachmentQueue {
   }
 
   /**
-   * Calls `acquire` immediately for the first node, and for any other node after the first node is attached. Rejects if
-   * this call or the first node's call fails.
+   * Runs the callback that attaches a node. The node with the lowest gossip address is attached immediately, and all
+   * other nodes wait for it. Rejects if attaching either this node or that first node fails.
    */
   async take<T>({ gossip }: AttachedNode, take: () => Promise<T>): Promise<T> {
     if (gossip !== this.first) await this.firstAcquired;

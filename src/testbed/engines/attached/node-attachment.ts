@@ -270,7 +270,10 @@ function isRestarting(error: unknown): boolean {
   return error instanceof ApiError && (error.reason === 'CLOSED' || error.reason === '');
 }
 
-/** Returns whether another run holds the node. A killed run holds the node until its lease expires. */
+/**
+ * Returns whether the error indicates that another run has leased the node. If that run was killed, the node stays
+ * leased until the lease expires.
+ */
 function isLeasedElsewhere(error: unknown): boolean {
   return error instanceof ApiError && error.metadata['retryAfterSeconds'] !== undefined;
 }

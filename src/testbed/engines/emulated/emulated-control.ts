@@ -138,7 +138,7 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
   }
 }
 
-/** Size of each piece in which file contents are streamed to a client, in bytes. */
+/** Maximum number of bytes per message when the contents of a file are streamed to a client. */
 const READ_BYTES = 65_536;
 
 type RunCommand = <T>(command: (node: Node) => T) => T;

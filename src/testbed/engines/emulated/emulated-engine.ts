@@ -215,8 +215,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   /**
-   * Builds an external program. Throws UNSUPPORTED if the network was created without external programs. Such a network
-   * can deliver datagrams with zero delay, which stdio nodes cannot handle.
+   * Builds an external program for a node that is being added. Throws UNSUPPORTED if the network was created without
+   * external programs. Such a network can deliver datagrams with zero delay, which stdio nodes cannot handle.
    */
   private async prepareProgram(program: ExternalProgram): Promise<void> {
     const { prepareProgram } = this.options;
@@ -307,7 +307,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
    * Removes the link after a node has dropped a peer. The link stays if the other node still lists this node as a peer.
    */
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
-    // Undefined if the other node has not been created yet. That node will start with this node as a peer.
+    // The other node may not have been created yet. If so, it will list this node as a peer when it starts.
     const core: Node | undefined = this.node(other);
     const isKnown = core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0;
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
@@ -330,14 +330,14 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
         if (!this.areLinked(index, other)) this.addLink(index, other);
         return this.peer(other);
       },
-      // Remove the link without cutting it, so that the node's last messages to this peer can still be sent.
+      // Remove the link but keep delivering datagrams on it, so that the node's final messages still reach the peer.
       unlink: (other) => this.removeIfUnknown(index, other, false),
     });
   }
 
   /**
-   * Returns whether a peer refers to the node that is executing the current step. Only that node can call this
-   * function, so all nodes can share it.
+   * Returns whether a peer is the node that is currently executing. All nodes share this function as their check for
+   * their own address, which works because only the executing node can call it.
    */
   private readonly isCurrent = ({ port }: Peer): boolean => port === this.current;
 

@@ -53,8 +53,8 @@ export class InvariantChecker {
   /** Published payloads, by origin. */
   private readonly published = new Map<string, Set<string>>();
   /**
-   * IDs used for messages, by origin. An origin that lost its state can reuse IDs, so an ID may also appear in
-   * `routes`.
+   * Rumor IDs that each origin has used for messages. An origin that lost its state can reuse IDs, so the same ID may
+   * also have been used for a route rumor.
    */
   private readonly issued = new Map<string, Set<number>>();
   /** IDs used for route rumors, by origin. */

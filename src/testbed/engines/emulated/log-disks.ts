@@ -35,8 +35,9 @@ interface OpenStorage {
 }
 
 /**
- * Placeholder name that the storage layer uses for every peer. The name is registered as a startup peer, because an
- * emulated node gets its peers from the network's links and not from its log.
+ * Placeholder address under which an emulated node's storage sees every peer. The storage is told that this address was
+ * passed at startup, so it does not save the address as a configured peer. Emulated nodes get their peers from the
+ * network's links instead.
  */
 const NEIGHBOR = 'neighbor';
 
@@ -97,8 +98,8 @@ export class LogDisks {
     open.storage.attach({
       step: (act) => act(this.host.node(index)), // Storage callbacks already run within a step of the node.
       nameOf: () => NEIGHBOR,
-      // No request is needed, because every step ends with a flush. Scheduling an extra step would make the run depend
-      // on whether a client reads the log.
+      // A flush never has to be requested, because the simulator flushes after every step. Scheduling an extra step
+      // here would make the run depend on whether a client reads the log.
       requestFlush: () => {},
       onSaved: () => void (open.incarnation = open.storage.incarnation),
       onFailure: () => void (open.hasFailed = true),

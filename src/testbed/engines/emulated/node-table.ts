@@ -48,8 +48,8 @@ export class VirtualPeer implements Peer {
 }
 
 /**
- * Wake-up time of a node that has no wake-up scheduled. Infinity is avoided because V8 would allocate a separate heap
- * object for it in every node.
+ * Sentinel wake-up time for a node that has no wake-up scheduled. The value is -1 instead of Infinity because V8 stores
+ * small integers inline, whereas Infinity would cost a heap allocation per node.
  */
 export const NO_WAKE_TIME = -1;
 
@@ -82,7 +82,7 @@ export class EmulatedNodeSlot {
   completions: readonly NodeStep[] = EMPTY;
   /** Datagrams that arrived while the node was paused. */
   datagrams: readonly DatagramInTransit[] = EMPTY;
-  /** The node's API adapter. This field and the next two are created on demand. */
+  /** The interface through which the API controls the node. Created on first use. */
   control: EmulatedNodeControl | undefined;
   counters: PacketCounters | undefined;
   fileDisk: MemoryDisk | undefined;

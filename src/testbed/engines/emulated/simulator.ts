@@ -391,8 +391,8 @@ export abstract class Simulator implements Outbox {
 }
 
 /**
- * Number of cache slots for the sizes of Status packets. There is one slot per version vector length, and this many
- * slots are enough unless many origins appear at once.
+ * Number of slots in the cache of encoded Status sizes. The length of the version vector selects the slot, so
+ * collisions are rare unless many new origins appear at once.
  */
 const STATUS_SLOT_COUNT = 16;
 

@@ -31,7 +31,8 @@ type StartParameters = Omit<StartEvent, 'event' | 'now' | 'peers'>;
 
 /**
  * The members of `Node` that the emulator uses on every node. The emulator casts a driver to `Node`, so this type makes
- * the compiler check that the driver has them. The signatures in the second group differ from those of `Node`.
+ * the compiler check that the driver has them. Members whose signatures differ from those in `Node` are listed
+ * separately.
  */
 type SimulatedCore = Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endIteration'> &
   Record<keyof Pick<Node, 'advanceTo' | 'neighbors' | 'addPeer' | 'removePeer'>, unknown>;

@@ -204,7 +204,10 @@ export class StdioNodeInstance extends ExternalNode {
     super(network, index, init);
   }
 
-  /** Returns true only for `text` and `dest`, because stdio nodes support only rumors and private messages. */
+  /**
+   * Returns whether the node supports a client option. Stdio nodes can send only rumors and private messages, so only
+   * `text` and `dest` are supported.
+   */
   supports(placeholder: ClientPlaceholder): boolean {
     return placeholder === 'text' || placeholder === 'dest';
   }

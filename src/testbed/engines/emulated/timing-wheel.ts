@@ -66,7 +66,7 @@ export class TimingWheel<T> {
     return Math.min(time, next);
   }
 
-  /** Removes and returns the first item of the slot for `start`. The slot must not be empty. */
+  /** Removes and returns the first item in the wheel's current slot, which must not be empty. */
   private takeFromStartSlot(): T {
     const last = this.slots[slotOf(this.start)] as Entry<T>;
     const first = last.next;

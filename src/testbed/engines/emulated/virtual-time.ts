@@ -65,7 +65,7 @@ export class VirtualTime implements Time {
   isScheduledWait = false;
   private readonly actions = new ActionQueue();
   private readonly conditions = new PendingConditions();
-  /** Number of `keepRunning` calls that have not been released. */
+  /** Number of callers that currently need virtual time to advance (see `keepRunning`). */
   private waiters = 0;
   private isPauseRequested = false;
   /** Whether due actions were deferred. They run before any further event. */
@@ -226,8 +226,8 @@ export class VirtualTime implements Time {
     if (end === Number.POSITIVE_INFINITY && simulation.isIdle) return false;
     const lastEvent = simulation.events + sliceEvents;
     const start = simulation.now;
-    // The first simulator run always counts as a round, even if no event is due. This distinguishes commands issued
-    // before the actions scheduled for time 0 from commands issued after them.
+    // Count the simulator's first run as a round even if no event is due. The round count then shows whether a command
+    // at time 0 was issued before or after the actions scheduled for time 0.
     const isFirst = start === 0 && this.rounds === 0;
     const isNewRound = (simulation.isDue || isFirst) && !simulation.isInterrupted;
     simulation.runUntil(

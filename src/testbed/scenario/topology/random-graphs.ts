@@ -160,8 +160,8 @@ function addCluster(builder: LinksBuilder, firstNode: number, part: Links): void
 }
 
 /**
- * Maximum number of swaps to try for one invalid link before starting a new pairing. Only very small graphs reach this
- * limit.
+ * Maximum number of random swaps to try when removing one self-loop or duplicate link. At the limit, graph generation
+ * starts over. Only very small graphs reach this limit.
  */
 const MAX_SWAP_ATTEMPTS = 10_000;
 
@@ -247,7 +247,10 @@ function linksBetween(mates: Uint32Array, degree: number, node: number, other: n
   return links;
 }
 
-/** Swaps the partners of two links, unless the swap would create a self-loop or a duplicate link. */
+/**
+ * Rewires two links, A-B and C-D, into A-C and B-D. Does nothing if either new link would be a self-loop or a
+ * duplicate. `end` and `second` are the half-edges at A and C.
+ */
 function swapWith(mates: Uint32Array, degree: number, end: number, second: number): void {
   const mate = mates[end] as number;
   const secondMate = mates[second] as number;
@@ -281,8 +284,8 @@ function* fromMates(mates: Uint32Array, nodes: number, degree: number): Incremen
 }
 
 /**
- * Builds the complement of the sparse graph that `mates` describes. The result is dense enough that it is always
- * connected.
+ * Builds the complement of a sparse graph, which is given as a pairing of half-edges. The complement is dense enough
+ * that it is always connected.
  */
 function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incremental<Links> {
   const missing = nodes - 1 - degree;

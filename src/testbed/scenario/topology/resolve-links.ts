@@ -22,7 +22,10 @@ export function resolveLinks(topology: ScenarioTopology, nodes: readonly Scenari
   return runToCompletion(resolveLinksIncrementally(topology, nodes, random));
 }
 
-/** Returns the initial links of a scenario for its own seed, excluding the links that mobility creates. */
+/**
+ * Returns the initial links of a scenario, generated from the scenario's seed. Links that depend on the positions of
+ * mobile nodes are not included.
+ */
 export function linksOf({ topology, nodes, seed = 1 }: Scenario): Links {
   return resolveLinks(topology, nodes, new Random(seed).fork('topology'));
 }

@@ -1,6 +1,6 @@
 // Derives the YAML syntax of faults, assertions, actions and churn models from their field definitions (see kinds.ts).
 //
-// Each unit has a shape for parsing and, optionally, a function for formatting.
+// Each type of field value has a schema for parsing and, optionally, a function for formatting.
 
 import {
   type DurationDistribution,
@@ -60,7 +60,7 @@ const speeds = numberRange(
   (value) => Number.isFinite(value) && value > 0,
 );
 
-/** The YAML syntax for one unit: a shape that parses its values, and an optional function that formats them. */
+/** The YAML syntax for one type of field value: a schema that parses it, and an optional function that formats it. */
 interface Syntax<T> {
   readonly shape: Shape<T>;
   readonly write?: (value: T) => unknown;
@@ -92,7 +92,7 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
   text: { shape: text },
 };
 
-/** Returns the shape that parses a field's value and checks its range. */
+/** Returns the schema that parses a field's value and checks its range. */
 export function fieldShape<U extends keyof UnitValues>({
   unit,
   min = 0,
@@ -107,7 +107,7 @@ export function outOfRangeMessage(written: string, range: string | undefined): s
 }
 
 /**
- * Returns the YAML shape that parses the fields of a fault, assertion or action. If there is only one field, its value
+ * Returns the YAML schema that parses the fields of a fault, assertion or action. If there is only one field, its value
  * is written directly instead of in a map. The same shorthand is allowed for the first field if all other fields have
  * defaults.
  */
@@ -120,7 +120,7 @@ export function kindShape(title: string, fields: KindFields): Shape<object> {
   return others.every(([, field]) => field.default !== undefined) ? withShorthand(shorthand, all) : all;
 }
 
-/** Returns the shape of a map with the given fields. Omitted fields take their default values. */
+/** Returns the schema of a map with the given fields. Omitted fields take their default values. */
 export function fieldsShape<F extends KindFields>(title: string, fields: F): Shape<KindValues<F>> {
   const shape = transform(
     record(title, toYamlMapFields(fields)),

@@ -8,7 +8,7 @@ export interface Point {
   readonly y: number;
 }
 
-/** Margin on each side of a fitted network, as a fraction of the viewport. */
+/** Margin to leave on each side when zooming to fit the whole network, as a fraction of the viewport size. */
 const MARGIN_FRACTION = 0.09;
 /** Zoom limits, in pixels per layout unit. */
 const ZOOM_LIMITS = { min: 0.02, max: 12 };

@@ -186,7 +186,7 @@ export class AttachableNode {
   private attachment: RunAttachment | undefined;
   private node: UdpNode | undefined;
   private socket: UdpSocket | undefined;
-  /** Whether the current inner node must be replaced. */
+  /** Whether the current `UdpNode` must be closed and replaced with a new instance. */
   private isOutdated = false;
   private replace: () => void = () => {};
   /** The most recent run that the node left because of an error, and the reason. */
@@ -207,8 +207,8 @@ export class AttachableNode {
   }
 
   /**
-   * Returns the options for the next inner node: the startup options, with the overrides of the attached run if there
-   * is one. Call this method immediately before opening the node.
+   * Returns the options for the next `UdpNode` instance: the startup options, with the overrides of the attached run if
+   * there is one. Call this method immediately before opening the node.
    */
   takeOptions<Own extends StartupOptions>(own: Own) {
     this.isOutdated = false;
@@ -229,7 +229,7 @@ export class AttachableNode {
     };
   };
 
-  /** Registers a newly opened inner node. Resolves when the node must be replaced. */
+  /** Registers a newly opened `UdpNode`. Resolves when that instance must be replaced. */
   async begin(node: UdpNode): Promise<void> {
     this.node = node;
     const replaced = new Promise<void>((resolve) => (this.replace = resolve));
@@ -275,7 +275,7 @@ export class AttachableNode {
     return (this.socket as UdpSocket).address;
   }
 
-  /** The current inner node. Throws CLOSED while the node is restarting. */
+  /** The current `UdpNode` instance. Throws CLOSED while the node is restarting. */
   get current(): UdpNode {
     if (this.node !== undefined && !this.node.closing.aborted) return this.node;
     throw new PeersterError('CLOSED', 'the node is restarting; try again');
@@ -316,7 +316,7 @@ export class AttachableNode {
     void this.leave();
   }
 
-  /** Ends the attachment, if any, without restarting the inner node. */
+  /** Ends the attachment, if any, without restarting the node. */
   async close(): Promise<void> {
     const { attachment } = this;
     this.attachment = undefined;

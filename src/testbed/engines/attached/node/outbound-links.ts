@@ -37,7 +37,7 @@ interface Link extends AttachedNeighbor {
   reportedName: string;
 }
 
-/** The part of a network's state that an attached node needs to run its links. */
+/** The information that an attached node needs to send datagrams to its neighbors and apply link faults to them. */
 export interface AttachedNetworkView {
   /** Names of all nodes, in the order in which they joined. */
   readonly names: readonly string[];
@@ -50,7 +50,10 @@ interface OutboundLinksOptions {
   readonly run: string;
   /** Name of this node. */
   readonly name: string;
-  /** The network's random seed, so that faults make the same random choices as in the other engines. */
+  /**
+   * The network's random seed. Faults use it to make the same random choices regardless of which engine runs the
+   * network.
+   */
   readonly seed: number;
   /** Sends a datagram on the node's UDP socket. */
   readonly send: (bytes: Uint8Array, to: UdpPeer) => void;
@@ -140,8 +143,8 @@ export class OutboundLinks {
   receive(bytes: Uint8Array, host: string, port: number): Uint8Array | undefined {
     const address = formatAddress({ host: canonicalHost(host), port });
     const probe = decodeProbe(bytes);
-    // Respond to non-neighbors too. If the node list contains a wrong address, the sender can then report which node it
-    // actually reached.
+    // Respond to probes from non-neighbors too. If a sender was configured with a wrong address, the response lets it
+    // report which node it actually reached.
     if (probe?.kind === 'request') this.sendProbe('response', new UdpPeer(host, port, host, false));
     const link = this.links.get(address);
     if (link !== undefined && probe !== undefined) link.reportedName = probe.name;

@@ -169,7 +169,7 @@ interface LinkProperties {
 interface Quantity {
   readonly property: keyof LinkProperties;
   readonly title: string;
-  /** Matches the words of an attribute name and captures the unit that follows them. */
+  /** Pattern that matches the name of a link attribute, such as `delay_ms`, and captures the unit at its end. */
   readonly name: RegExp;
   /** Conversion factors from each supported unit to the unit of the property. */
   readonly units: ReadonlyMap<string, number>;

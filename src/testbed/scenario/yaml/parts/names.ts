@@ -1,4 +1,4 @@
-// YAML shapes for node names, node patterns, settings and course profiles.
+// YAML schemas for node names, node patterns, settings and course profiles.
 
 import {
   SETTING_DEFINITIONS,
@@ -25,8 +25,8 @@ export const nodeName: Shape<string> = nameShape('a node name');
 const pattern: Shape<string> = nameShape('a node name or pattern, for example n3 or n*');
 
 /**
- * Returns a shape for names. Names in typographic quotes are rejected, because YAML would treat those quotes as part of
- * the name.
+ * Returns a schema for names. Names in typographic quotes are rejected, because YAML would treat those quotes as part
+ * of the name.
  */
 function nameShape(title: string): Shape<string> {
   return checked(scalar(title, NAME_SCHEMA, parseName, sourceText), (name, written) =>

@@ -1,5 +1,6 @@
-// The schema of a network file. Each key has a shape and a description, from which docs/reference/network-file.md and
-// the JSON schema are generated. The top-level keys are at the end of this file, after the shapes of the nested values.
+// The schema of a network file. The definition of each key includes a description, and docs/reference/network-file.md
+// and the JSON Schema are generated from these definitions. The top-level keys are at the end of this file, after the
+// nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type AttachedNode, mapCredentials } from '../../attached-node.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
@@ -479,7 +480,8 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
     topology: graph?.topology ?? [],
-    // Without a profile, reuse the parsed object so that errors in the settings keep their source position.
+    // If no course profile is set, reuse the parsed settings object so that errors can point to its position in the
+    // file.
     settings: year === undefined ? (settings ?? {}) : { ...COURSES_BY_YEAR[year].times, ...settings },
     describedLinks: graph?.describedLinks ?? [],
     end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_TIMEOUT_MS } : { kind: 'at', ms: end },

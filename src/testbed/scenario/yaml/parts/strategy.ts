@@ -1,4 +1,4 @@
-// YAML shapes for the `strategy` key of a network file.
+// YAML schemas for the `strategy` key of a network file.
 
 import { isMap, type Node, type Pair } from 'yaml';
 import { checkStrategyName, isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';

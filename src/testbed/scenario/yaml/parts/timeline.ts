@@ -48,7 +48,7 @@ import { mapDefined, writeDuration, writeDurationRange, writeList } from '../wri
 import { readYamlSnippet } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 
-/** The YAML shape of each fault kind, keyed by its name in network files. */
+/** The YAML schema of each fault kind, keyed by its name in network files. */
 const FAULT_SHAPES = variantKinds<FaultKind, FaultDefinition, Fault>(FAULT_KINDS, faultKind);
 
 const oneFault = variant('a fault', {}, FAULT_SHAPES);
@@ -74,7 +74,7 @@ function faultKind(kind: string, { description, fields, distributions = {} }: Fa
   };
 }
 
-/** Returns a shape that accepts a named distribution, or a single duration or a range of durations as shorthand. */
+/** Returns a schema that accepts a named distribution, or a single duration or a range of durations as shorthand. */
 function distributionShape(title: string, distributions: NonNullable<FaultDefinition['distributions']>): Shape<object> {
   const kinds = variantKinds(distributions, (name, { description, fields }) => ({
     description,
@@ -92,7 +92,10 @@ function distributionShape(title: string, distributions: NonNullable<FaultDefini
   );
 }
 
-/** The shape for the node groups of a link selector, keyed by the number of groups. */
+/**
+ * Schemas for the argument of a link selector, keyed by how many groups of nodes the selector takes: one, two or any
+ * number.
+ */
 const GROUPS = { 1: transform(nodeNames, (nodes) => [nodes]), 2: twoNodeGroups, many: nodeGroups } as const;
 
 const selectorKinds = variant(
@@ -237,8 +240,8 @@ function actionKind(
 }
 
 /**
- * Returns the fields that are nested under an action's key. `memory` is excluded because it is a sibling key, as in
- * `{ at: 1 s, restart: n3, memory: lost }`.
+ * Returns the fields that are nested under an action's key in a timeline entry. The `memory` field is excluded because
+ * it is written next to that key, as in `{ at: 1 s, restart: n3, memory: lost }`.
  */
 function nestedFields(fields: KindFields): KindFields {
   const { memory: _, ...own } = fields;

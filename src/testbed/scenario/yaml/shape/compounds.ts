@@ -1,4 +1,4 @@
-// Shape combinators for maps, lists, tuples, alternative notations, validation and conversion. See shape.ts.
+// Schema combinators for maps, lists, tuples, alternative notations, validation and conversion. See shape.ts.
 
 import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
@@ -24,7 +24,7 @@ export type FieldValues<F extends Fields> = {
     : never;
 };
 
-/** Returns a shape for a map that allows only the given keys. */
+/** Returns a schema for a map that allows only the given keys. */
 export function record<const F extends Fields>(title: string, fields: F): Shape<FieldValues<F>> {
   const names = Object.keys(fields);
   const properties = Object.fromEntries(names.map((name) => [name, fieldSchema(fields[name] as Field<unknown>)]));
@@ -85,7 +85,7 @@ function fieldSchema({ shape: { schema }, description, bareValue }: Field<unknow
   return { description, ...(bareValue === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
 }
 
-/** Returns a shape for a list of items. A single item can be written without the list syntax. */
+/** Returns a schema for a list of items. A single item can be written without the list syntax. */
 export function listOf<T>(item: Shape<T>, title = `a list in which each item is ${item.title}`): Shape<readonly T[]> {
   return {
     title,
@@ -107,7 +107,7 @@ function toList<T>(value: T | undefined): readonly T[] | undefined {
   return value === undefined ? undefined : [value];
 }
 
-/** Returns a shape for a fixed-length list with one shape per position. */
+/** Returns a schema for a fixed-length list with one schema per position. */
 export function tuple<const T extends readonly unknown[]>(
   title: string,
   ...items: { readonly [K in keyof T]: Shape<T[K]> }
@@ -126,7 +126,7 @@ export function tuple<const T extends readonly unknown[]>(
   };
 }
 
-/** Returns a shape that parses maps with `long` and all other values with the shorthand shape `short`. */
+/** Returns a schema that parses maps with `long` and all other values with `short`. */
 export function withShorthand<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
   return {
     title: `${short.title}, or ${long.title}`,
@@ -136,7 +136,7 @@ export function withShorthand<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
 }
 
 /**
- * Adds validation to a shape. `problemOf` receives the parsed value and its display text, and returns an error message
+ * Adds validation to a schema. `problemOf` receives the parsed value and its display text, and returns an error message
  * if the value is invalid.
  */
 export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: string) => string | undefined): Shape<T> {
@@ -150,7 +150,7 @@ export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: strin
   };
 }
 
-/** Returns a shape that applies `convert` to the values that another shape parses. */
+/** Returns a schema that applies `convert` to the values that another schema parses. */
 export function transform<T, U>(shape: Shape<T>, convert: (value: T) => U): Shape<U> {
   return {
     title: shape.title,

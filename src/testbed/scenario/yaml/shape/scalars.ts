@@ -1,4 +1,4 @@
-// Shapes for scalar YAML values, and helpers that format invalid values for error messages. See shape.ts.
+// Schemas for scalar YAML values, and helpers that format invalid values for error messages. See shape.ts.
 
 import type { Node, Scalar } from 'yaml';
 import { escapeInvisibleCharacters } from '../../../../core/protocol/names.js';
@@ -6,13 +6,13 @@ import { suggestSpelling } from '../../../../core/protocol/spelling.js';
 import type { AddNote, WallClock } from '../../text-rows.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
-/** A shape for scalar values, which can also parse values that do not come from a YAML document. */
+/** A schema for scalar values, which can also parse values that do not come from a YAML document. */
 export interface ScalarShape<T> extends Shape<T> {
   /** Parses a raw value, or returns undefined if the value is invalid. */
   parse(value: unknown): T | undefined;
 }
 
-/** Creates a shape for a scalar value. `valueOf` extracts the raw value that is passed to `parse` from a YAML node. */
+/** Creates a schema for a scalar value. `valueOf` extracts the raw value that is passed to `parse` from a YAML node. */
 export function scalar<T>(
   title: string,
   schema: JsonSchema,
@@ -31,7 +31,7 @@ export function scalar<T>(
 }
 
 /**
- * Creates a shape for a value with a unit. Non-breaking spaces, typographic dashes and full-width characters are
+ * Creates a schema for a value with a unit. Non-breaking spaces, typographic dashes and full-width characters are
  * normalized, because values are often pasted from web pages or documents.
  */
 export function quantity<T>(
@@ -49,7 +49,7 @@ function toPlain(text: string): string {
   return narrow.replaceAll(/\p{Zs}/gu, ' ').replaceAll(/[\u2010-\u2015\u2212]/g, '-');
 }
 
-/** Parses a plain string, for example a flag value, with a scalar shape. Returns undefined if the value is invalid. */
+/** Parses a plain string, for example a flag value, with a scalar schema. Returns undefined if the value is invalid. */
 export function parseText<T>(shape: ScalarShape<T>, text: string): T | undefined {
   return shape.parse(text === '' || Number.isNaN(Number(text)) ? text : Number(text));
 }
@@ -101,7 +101,7 @@ export const text: Shape<string> = scalar(
 );
 
 /**
- * Returns a shape that reads a file path, loads the file and parses it with `parse`. `title` describes the file in
+ * Returns a schema that reads a file path, loads the file and parses it with `parse`. `title` describes the file in
  * error messages.
  */
 export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote, clock: WallClock) => T): Shape<T> {
@@ -115,7 +115,7 @@ export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote,
   };
 }
 
-/** Returns a shape that accepts only the given value. */
+/** Returns a schema that accepts only the given value. */
 export function literal<const T extends string | boolean>(value: T): Shape<T> {
   return scalar(`${value} or omitted`, { const: value }, (given) => (given === value ? value : undefined));
 }

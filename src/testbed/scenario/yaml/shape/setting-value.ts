@@ -5,7 +5,7 @@ import type { JsonSchema } from './shape.js';
 import { bytes, duration, fraction } from './units.js';
 
 /**
- * Returns the shape for a setting's value: a bare number or, for durations, sizes and fractions, a number with a unit.
+ * Returns the schema for a setting's value: a bare number or, for durations, sizes and fractions, a number with a unit.
  */
 export function settingValue(name: SettingName): ScalarShape<number> {
   const { unit, min, max }: SettingDefinition = SETTING_DEFINITIONS[name];
@@ -18,7 +18,7 @@ export function settingValue(name: SettingName): ScalarShape<number> {
   return number(min, max);
 }
 
-/** Returns a shape for a bounded number that can also be written as a string that `withUnit` parses. */
+/** Returns a schema for a bounded number that can also be written as a string that `withUnit` parses. */
 function numberOr(withUnit: ScalarShape<number>, min: number, max: number, title: string): ScalarShape<number> {
   const texts = (withUnit.schema['anyOf'] as readonly JsonSchema[]).filter(({ type }) => type === 'string');
   const bare = number(min, max);

@@ -1,8 +1,8 @@
 // The core of a small schema library for YAML files.
 //
-// A `Shape` parses one kind of value and also provides its JSON schema, so the parser and the published schema share
-// one definition. Shapes do not throw on invalid input. They add a problem with a line and column to the `ParseContext`
-// and return undefined, so that all problems in a file can be reported together.
+// A schema (the `Shape` type) parses one kind of value and also describes that value as a JSON Schema, so the parser
+// and the published JSON Schema share one definition. Schemas do not throw on invalid input. They add a problem with a
+// line and column to the `ParseContext` and return undefined, so that all problems in a file can be reported together.
 
 import {
   type Alias,
@@ -21,7 +21,7 @@ import type { AddNote, WallClock } from '../../text-rows.js';
 /** A JSON Schema (draft 2020-12). */
 export type JsonSchema = { readonly [keyword: string]: unknown };
 
-/** The parser and the JSON schema for one kind of value in a YAML file. */
+/** A schema for one kind of value in a YAML file. It provides a parser and the equivalent JSON Schema. */
 export interface Shape<T> {
   /** Noun phrase that follows "must be" in error messages, for example `a node name`. */
   readonly title: string;
@@ -99,7 +99,7 @@ export class ParseContext {
 
   /**
    * Resolves an alias to its target. An alias without an anchor is returned unchanged, so that the error points to the
-   * alias. Shapes must call this method for every list item and map value.
+   * alias. Schemas must call this method for every list item and map value.
    *
    * @throws INVALID_REQUEST if the document expands to too many values.
    */

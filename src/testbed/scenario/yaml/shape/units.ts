@@ -1,4 +1,4 @@
-// Shapes for quantities with units: durations, fractions, sizes and ranges of them.
+// Schemas for quantities with units: durations, fractions, sizes and ranges of them.
 
 import {
   DURATION_UNITS,
@@ -14,7 +14,7 @@ import type { JsonSchema } from './shape.js';
 
 type Range = { readonly min: number; readonly max: number };
 
-/** Returns a shape for a duration in milliseconds, rounded with `round`. Zero needs no unit. */
+/** Returns a schema for a duration in milliseconds, rounded with `round`. Zero needs no unit. */
 function durationIn(round: (exact: number) => number): ScalarShape<number> {
   return quantity(
     `a duration with a unit (${DURATION_UNITS.names}), for example 20 ms or 1.5 s`,
@@ -27,7 +27,7 @@ function durationIn(round: (exact: number) => number): ScalarShape<number> {
   );
 }
 
-/** Returns a shape for an ascending range of durations. A single duration is used for both ends. */
+/** Returns a schema for an ascending range of durations. A single duration is used for both ends. */
 function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
   const one = durationIn(round);
   return quantity(
@@ -70,7 +70,7 @@ export const fraction: ScalarShape<number> = quantity(
 );
 
 /**
- * Returns a shape for a number or an ascending range such as `5-15`.
+ * Returns a schema for a number or an ascending range such as `5-15`.
  *
  * @param schema JSON schema of a single number.
  * @param digits Regular expression for each end of a range.

@@ -1,4 +1,4 @@
-// The shape for tagged unions, which are YAML maps in which one key selects the kind, as in `{ at: 5 s, crash: n3 }`.
+// The schema for tagged unions, which are YAML maps in which one key selects the kind, as in `{ at: 5 s, crash: n3 }`.
 
 import { isMap, isScalar, type Node, type Pair, YAMLMap } from 'yaml';
 import { type Field, type FieldValues, keyOf, record, unknownKeyMessage } from './compounds.js';
@@ -7,7 +7,7 @@ import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
 
-/** One alternative of a variant. Its shape parses the value of the key that selects the alternative. */
+/** One alternative of a tagged union, with the schema for the value of the key that selects the alternative. */
 export interface VariantKind<T> extends Field<T> {
   /** The optional shared keys, such as `on`, that are allowed with this alternative. If undefined, all are allowed. */
   readonly with?: readonly string[];
@@ -24,7 +24,7 @@ type VariantValue<C extends Fields, K extends Readonly<Record<string, VariantKin
 type Kinds = Readonly<Record<string, VariantKind<unknown>>>;
 
 /**
- * Returns a shape for a map that has exactly one key from `kinds` plus keys from `common`, for example
+ * Returns a schema for a map that has exactly one key from `kinds` plus keys from `common`, for example
  * `{ at: 5 s, crash: n3 }`. If no common key is required, a kind that needs no value can also be written as just its
  * name.
  */
@@ -36,7 +36,7 @@ export function variant<const C extends Fields, const K extends Kinds>(
   return new VariantShape(title, common, kinds) as unknown as Shape<VariantValue<C, K>>;
 }
 
-/** Builds the alternatives of a variant by applying `toKind` to each definition. */
+/** Builds the alternatives of a tagged union by applying `toKind` to each definition. */
 export function variantKinds<K extends string, D, T>(
   definitions: Readonly<Record<K, D>>,
   toKind: (name: K, definition: D) => VariantKind<T>,
@@ -48,8 +48,8 @@ export function variantKinds<K extends string, D, T>(
 class VariantShape implements Shape<object> {
   readonly schema: JsonSchema;
   /**
-   * For each kind, the shape of a map with that kind's key and its allowed common keys. The entry for `undefined` has
-   * only the common keys.
+   * Schema of the whole YAML map for each alternative, including the shared keys that the alternative allows. The entry
+   * for `undefined` has only the shared keys.
    */
   private readonly maps: ReadonlyMap<string | undefined, Shape<object>>;
   private readonly allowsBareName: boolean;

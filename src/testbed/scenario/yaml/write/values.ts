@@ -1,4 +1,4 @@
-// Formatters for the values in a network file. Each formatter produces text that the matching shape parses back to the
+// Formatters for the values in a network file. Each formatter produces text that the matching schema parses back to the
 // same value.
 
 import { BINARY_UNITS } from '../../../../core/units.js';
