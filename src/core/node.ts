@@ -74,7 +74,10 @@ export type { PositionedEntry } from './rumors/log.js';
 export class Node {
   readonly simple: boolean;
   private readonly parts: NodeRuntime;
-  /** Detects IDs that a previous run of this node has used. Undefined after the recovery is complete. */
+  /**
+   * Finds out which rumor IDs this node used before a restart, so that it does not reuse them. Undefined once that is
+   * known.
+   */
   sequenceRecovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
   firstStatusAt: number | undefined = undefined;
@@ -165,8 +168,8 @@ export class Node {
   }
 
   /**
-   * Whether lost messages are being requested from peers for all origins or only for this node. Undefined if no
-   * messages have been lost.
+   * Whose messages may have been lost from the log and are being requested from peers: those of all origins, or only
+   * this node's. Undefined if no messages have been lost.
    */
   get losses(): DataLossScope | undefined {
     return this.parts.rumors.losses;
@@ -265,14 +268,17 @@ export class Node {
   }
 
   /**
-   * The first origin whose rumors could not be sent to a peer, together with that peer (K14 in docs/reference/protocol.md).
-   * Undefined if this has never happened.
+   * The first origin whose rumors could not be sent to a peer because the peer does not verify signatures, together
+   * with that peer. Undefined if this has never happened. See `WithheldOrigin`.
    */
   get withheld(): WithheldOrigin | undefined {
     return this.parts.rumors.withheld;
   }
 
-  /** This node's public key and the origins that have forked, or undefined if signatures are disabled. */
+  /**
+   * This node's public key and the origins that have signed conflicting rumors, or undefined if signatures are
+   * disabled.
+   */
   get signing(): { readonly key: Uint8Array; readonly forkedOrigins: readonly string[] } | undefined {
     return this.signer && { key: this.signer.options.signatures.key, forkedOrigins: this.signer.chains.forked };
   }
@@ -308,8 +314,9 @@ export class Node {
   }
 
   /**
-   * Returns the state of each origin that could not be rebuilt from the log after a restart. This happens if the
-   * origin's newest rumors are not in the log, or if the rumor that contains its public key may be evicted.
+   * Returns the state of each origin that must be persisted separately, because it could not be rebuilt from the log
+   * after a restart. This applies if the origin's newest rumors are not in the log, or if the rumor that contains its
+   * public key may be evicted.
    *
    * @param isKeyStored Returns whether an origin's key is already stored in a metadata record.
    */
@@ -356,8 +363,8 @@ export class Node {
   }
 
   /**
-   * Called when startup ID recovery is complete and the node may start publishing. Publishes the initial route rumor if
-   * route rumors are enabled.
+   * Called when the node has finished waiting for its peers after startup and may publish. Publishes the first route
+   * rumor if route rumors are enabled.
    */
   onSettled(): void {
     if (this.routeRumors !== undefined) this.issueRoute();
@@ -399,7 +406,7 @@ export class Node {
     return this.dissemination;
   }
 
-  /** The reconciliation of large version vectors, which is created on first access. */
+  /** The component that compares large version vectors by exchanging hashes. It is created on first access. */
   get reconciliation(): Reconciliation {
     this.vectorReconciliation ??= new Reconciliation(this.parts);
     return this.vectorReconciliation;
@@ -447,8 +454,8 @@ export class Node {
   private receiveStatus(status: Status, from: Peer): void {
     const { peers } = this.parts;
     const deferred = peers.releaseDeferredStatus(status, from);
-    // Process the deferred Status before the peer is validated. The tree strategy would otherwise assume that recent
-    // rumors are already in transit to the peer.
+    // If the peer has just answered an address challenge, reply to its original Status before marking it as validated.
+    // The tree strategy would otherwise assume that recent rumors are already in transit to the peer.
     if (deferred !== undefined) this.strategy.onStatus(deferred, from);
     peers.updateFromStatus(status, from);
     this.checkAddress(status, from);
@@ -470,8 +477,8 @@ export class Node {
   }
 
   /**
-   * Returns whether a Status contains fingerprints that differ from this node's or that were not compared.
-   * `Reconciliation` is responsible for replying to such a Status.
+   * Compares the version vector hashes in a Status, if any, with this node's. Returns true if they differ or the
+   * comparison was skipped. `Reconciliation` sends any reply to such a Status.
    */
   private fingerprintsDiffer({ fingerprints }: Status, from: Peer): boolean {
     if (fingerprints === undefined || !this.parts.peers.hasCapability(from, Capability.bundles)) return false;

@@ -21,8 +21,8 @@ export class Acknowledgments implements Timer {
   isArmed = false;
   next: Timer | undefined = undefined;
   /**
-   * Time of the last acknowledgment sent to each peer that does not support bundles, in milliseconds. The time is
-   * recorded only when `mayAcknowledge` applies its rate limit.
+   * Time of the last acknowledgment to each peer that does not support bundles (several rumors per datagram), in
+   * milliseconds. `mayAcknowledge` uses these times for rate limiting, and records them only while the limit applies.
    */
   private acknowledgedAt: Map<Peer, number> | undefined = undefined;
 
@@ -65,8 +65,8 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * Records a rumor whose origin is not in the origin table. If the rumor has ID 1, it was rejected because the table
-   * is full.
+   * Records a received rumor whose origin is unknown to this node. A rumor with ID 1 would normally add its origin, so
+   * in that case the rumor was rejected because the origin table is full.
    */
   private addUnknownOrigin(pending: PendingAck, { origin, id }: Rumor): void {
     if (id === 1) pending.rejectedCount++;
@@ -168,7 +168,10 @@ export class Acknowledgments implements Timer {
   }
 }
 
-/** How long a changed entry of a large version vector is included in every acknowledgment, in milliseconds. */
+/**
+ * How long an origin is included in acknowledgments after a new message from it arrives, in milliseconds. This applies
+ * only if the version vector is too large to send in full.
+ */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
 
 /** An acknowledgment that has not been sent yet. It covers one or more rumors from a single peer. */
@@ -176,8 +179,8 @@ class PendingAck {
   previous: PendingAck | undefined = undefined;
   next: PendingAck | undefined = undefined;
   /**
-   * Version vector entries to report for origins that are not in the origin table. They are sent only to peers that
-   * support bundles. A rejected rumor is reported as received so that the peer does not retransmit it.
+   * Version vector entries to send for origins that this node does not track. Only peers that support partial Statuses
+   * receive them. A rejected rumor is reported as received, so that the peer does not retransmit it.
    */
   unknownWants: Want[] | undefined = undefined;
   rumorCount = 0;
@@ -208,12 +211,17 @@ class PendingAck {
     }
   }
 
-  /** The origin that all acknowledged rumors share, or undefined unless there is exactly one known origin. */
+  /**
+   * The origin of the rumors to acknowledge, if they all have the same origin and this node tracks it. Undefined
+   * otherwise.
+   */
   get onlyOrigin(): Origin | undefined {
     return this.otherOrigins === undefined && this.unknownWants === undefined ? this.firstOrigin : undefined;
   }
 
-  /** The known origins of the rumors, in the order in which they were added. */
+  /**
+   * The origins of the rumors to acknowledge, in order of arrival. Origins that this node does not track are omitted.
+   */
   get origins(): readonly Origin[] {
     if (this.firstOrigin === undefined) return [];
     return this.otherOrigins === undefined ? [this.firstOrigin] : [this.firstOrigin, ...this.otherOrigins];

@@ -32,8 +32,8 @@ export class AntiEntropy implements Timer {
   isArmed = false;
   next: Timer | undefined = undefined;
   /**
-   * The peer that was chosen in the previous period. It is skipped in the next period, so that each of two neighbors
-   * receives the version vector within two periods.
+   * The peer that was chosen in the previous anti-entropy period. The next period skips this peer, so a node with two
+   * neighbors alternates between them.
    */
   private lastPeer: Peer | undefined = undefined;
 
@@ -115,7 +115,7 @@ interface NameRange {
  */
 export class Reconciliation {
   private readonly fingerprinter: VectorFingerprinter;
-  /** Number of bytes that have been charged to each peer's reply budget in the current period. */
+  /** Number of bytes that replies to each peer's fingerprints have cost in the current anti-entropy period. */
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 
@@ -123,7 +123,7 @@ export class Reconciliation {
     this.fingerprinter = new VectorFingerprinter(parts.rumors);
   }
 
-  /** Starts an exchange by sending the fingerprint of the full version vector. */
+  /** Starts reconciling with a peer by sending it a fingerprint (hash) of the full version vector. */
   start(peer: Peer): void {
     const { context, vector } = this.parts;
     const salt = context.random.next();
@@ -154,8 +154,8 @@ export class Reconciliation {
   }
 
   /**
-   * Rotates the list of ranges by a random offset. Otherwise, ranges that never converge could use up the reply budget
-   * in every period, and the later ranges would never be handled.
+   * Rotates the list of ranges by a random offset. Replies to a peer are rate-limited, so with a fixed order, a few
+   * ranges that never converge could starve the ranges after them.
    */
   private rotate(ranges: readonly NameRange[]): readonly NameRange[] {
     if (ranges.length === 1) return ranges;
@@ -175,7 +175,10 @@ export class Reconciliation {
     for (const range of small) if (!this.list(range, to)) return;
   }
 
-  /** Sends this node's version vector entries for a range. Returns false if the peer's budget ran out first. */
+  /**
+   * Sends this node's version vector entries for a range of origins. Returns false if the limit on replies to the peer
+   * was reached before all entries were sent.
+   */
   private list({ after, upTo }: NameRange, to: Peer): boolean {
     const part = this.parts.vector.part(after, upTo, this.parts.settings.maxStatusPartBytes);
     if (!this.send(part, to)) return false;
@@ -199,7 +202,7 @@ export class Reconciliation {
     return { after, upTo, fingerprint: this.fingerprinter.fingerprint(indices, salt) };
   }
 
-  /** Sends a reply and charges it to the peer's budget. Returns false if the reply was not sent. */
+  /** Sends a reply and counts its size toward the peer's rate limit. Returns false if the reply was not sent. */
   private send(reply: Status, to: Peer): boolean {
     const { outbox } = this.parts.context;
     if (this.bytesLeft(to) <= 0 || !outbox.send(reply, to)) return false;
@@ -230,12 +233,13 @@ function addRange(ranges: NameRange[], range: NameRange): void {
 }
 
 /**
- * Maximum number of origins in a range whose entries are sent directly. A larger range is split into subranges. Sending
- * the entries takes about 1 KB, whereas splitting takes a third as many bytes but needs another round trip.
+ * Maximum number of origins in a range for which `Reconciliation` sends the version vector entries themselves. For a
+ * larger range, it sends the fingerprints of subranges. The entries take about 1 KB. The fingerprints take a third of
+ * that, but need another round trip.
  */
 const MAX_LISTED_ORIGINS = 64;
 
-/** Number of subranges into which a large range is split. */
+/** Number of subranges into which `Reconciliation` splits a large range of origins whose fingerprints differ. */
 const SUBRANGE_COUNT = 16;
 
 /**
@@ -244,12 +248,16 @@ const SUBRANGE_COUNT = 16;
  */
 const MAX_FINGERPRINTS = 224;
 
-/** Reply budget of one peer per period, as a multiple of `maxStatusPartBytes`. */
+/**
+ * Limit on the data that `Reconciliation` sends in reply to one peer per anti-entropy period, as a multiple of
+ * `maxStatusPartBytes`.
+ */
 const MAX_PARTS_PER_PERIOD = 2;
 
 /**
- * Minimum amount that a comparison or a reply is charged to a peer's budget, in bytes. Without a minimum, a peer could
- * trigger a large number of small datagrams.
+ * Minimum cost of comparing fingerprints or sending a reply, in bytes. `Reconciliation` limits the total cost per peer
+ * in each anti-entropy period. Without a minimum, a peer could trigger many small datagrams and still stay within that
+ * limit.
  */
 const MIN_COST_BYTES = 500;
 

@@ -28,7 +28,10 @@ export interface DisseminationFactory {
    * order.
    */
   readonly takesAnyOrder?: boolean;
-  /** Whether this entry selects simple mode, in which the node has no rumors and the strategy is never used. */
+  /**
+   * Whether this factory stands for simple mode. In that mode, the node floods messages instead of gossiping and never
+   * uses the strategy.
+   */
   readonly isSimple?: boolean;
   /** Creates the strategy for one node. `record` is called with each metric value that a custom strategy reports. */
   readonly create: (parts: NodeParts, record?: MetricRecorder) => Dissemination;

@@ -94,7 +94,7 @@ class CustomStrategy extends Replicator implements Dissemination {
     super.prune();
   }
 
-  /** Does nothing, because custom strategies leave unacknowledged rumors to anti-entropy. */
+  /** Does nothing when a rumor times out. With a custom strategy, anti-entropy delivers any rumors that were lost. */
   flipCoin(): void {}
 
   private get isRepairDisabled(): boolean {

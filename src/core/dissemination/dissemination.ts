@@ -37,8 +37,9 @@ export function fullStatusFor(parts: NodeParts, peer: Peer, first: readonly Orig
 }
 
 /**
- * Returns the version vector as a Status with an address challenge (X11). A peer that supports extensions replies
- * immediately and thereby announces its capabilities. Other implementations ignore the challenge.
+ * Returns a Status with the version vector and a challenge, which is a number for the peer to echo. A peer that
+ * supports extensions replies immediately, and its reply reveals its capabilities. Other implementations ignore the
+ * challenge (X11 in docs/reference/protocol.md).
  */
 export function challengeStatusFor(parts: NodeParts, peer: Peer): Status {
   return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_CHALLENGE };
@@ -62,8 +63,8 @@ export const DEFAULT_CHALLENGE = 1;
 export const MAX_CHEAP_STATUS_BYTES = 4_096;
 
 /**
- * Returns how many bytes of version vector entries may be sent to a peer in one Status. If the peer is unvalidated,
- * part of its amplification budget is left for another Status or a short rumor when possible.
+ * Returns how many bytes of version vector entries may be sent to a peer in one Status. Traffic to an unvalidated peer
+ * is capped, so the result leaves room for another Status or a short rumor when possible.
  */
 export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): number {
   const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES;
@@ -74,12 +75,12 @@ export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): num
 }
 
 /**
- * Raises the amplification budget of an unvalidated peer so that a rumor can be sent to it.
+ * Sends probes to an unvalidated peer until the amplification limit will allow a rumor to be sent to it.
  *
- * Each probe is a small Status that lists an origin that the peer is missing. Every implementation replies to such a
- * Status, and the reply adds more to the budget than the probe used. Probes are sent until the expected replies will
- * pay for the rumor or the budget runs out. No probe is sent if the origin's name is so long that the probe would cost
- * more than the reply adds.
+ * Such a peer may receive only a multiple of the bytes that it has sent. A probe is a small Status that shows the peer
+ * that it is missing rumors. Every implementation replies to it, and the reply raises the allowance by more than the
+ * probe cost. Probing stops when the expected replies will cover the rumor or the allowance runs out. No probe is sent
+ * if the origin's name is so long that the probe would cost more than it gains.
  */
 export function probeUnvalidatedPeer(
   { context, peers, vector }: NodeParts,
@@ -109,8 +110,8 @@ export interface Dissemination {
   /** Called when a new rumor arrives from a peer. */
   onNew(rumor: Rumor, from: Peer): void;
   /**
-   * Called when a message replaces a route rumor with the same ID. Anti-entropy cannot repair such a message, because a
-   * peer has the same version vector whether it has the route rumor or the message.
+   * Called when a message replaces a route rumor (a rumor without a payload) that has the same ID. Version vectors
+   * contain only IDs, so anti-entropy cannot detect that a peer is missing this message.
    */
   onReplaced(rumor: Rumor, from: Peer): void;
   /**
@@ -122,7 +123,7 @@ export interface Dissemination {
   offerToAll(rumor: Rumor, except?: Peer): void;
   /** Called when a Status arrives from a peer. */
   onStatus(status: Status, from: Peer): void;
-  /** Called when tree entries arrive from a peer. */
+  /** Called when a peer sends the control packet of the tree strategy. */
   onTreeStatus?(status: TreeStatus, from: Peer): void;
   /**
    * Called when a message from a peer's custom strategy arrives. Returns whether the message is addressed to this
@@ -139,8 +140,8 @@ export interface Dissemination {
    */
   prune(): void;
   /**
-   * Returns whether the strategy has sent the full version vector unsolicited at or after `since` (in milliseconds). If
-   * so, anti-entropy skips the current period.
+   * Returns whether the strategy has sent the full version vector on its own initiative since time `since`, in
+   * milliseconds. If so, anti-entropy skips its next exchange.
    */
   hasSentVectorSince?(since: number): boolean;
   /**

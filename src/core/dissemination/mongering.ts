@@ -28,7 +28,10 @@ import { Replicator, type StatusPolicy } from './replicator.js';
 export class Mongering extends Replicator implements Dissemination {
   private coin: Random | undefined = undefined;
   private earlyStatuses: EarlyStatuses | undefined = undefined;
-  /** Time of the last early Status that carried the full version vector, in milliseconds, or -1 if there was none. */
+  /**
+   * Last time at which `EarlyStatuses` sent the full version vector to a neighbor, in milliseconds, or -1 if it never
+   * has.
+   */
   private vectorSentAt = -1;
 
   constructor(
@@ -136,21 +139,27 @@ export class Mongering extends Replicator implements Dissemination {
     );
   }
 
-  /** Records that an early Status carried the full version vector. */
+  /**
+   * Records that `EarlyStatuses` has just sent the full version vector, so that anti-entropy can skip its next
+   * exchange.
+   */
   onVectorSent(): void {
     this.vectorSentAt = this.parts.context.now;
   }
 
-  /** Called when the current round of early Statuses is complete. */
+  /** Discards the `EarlyStatuses` timer once it has no more Statuses to send. */
   onRoundEnd(): void {
     this.earlyStatuses = undefined;
   }
 
-  /** Schedules early Statuses after this node has stopped mongering a rumor. */
+  /**
+   * Called when this node stops mongering a rumor. Schedules a Status to a few neighbors that may have missed the
+   * rumor.
+   */
   private onEnded(rumor: Rumor): void {
     const { antiEntropy, earlyStatusDelay } = this.parts.settings;
     if (antiEntropy === 0 || earlyStatusDelay === 0) return;
-    // A round of early Statuses is already scheduled for when the load subsides.
+    // Statuses are already scheduled and will be sent once the load subsides.
     if (this.isLoaded && this.earlyStatuses !== undefined) return;
     const entry = this.parts.rumors.recentEntry(rumor);
     if (entry === undefined) return;
@@ -169,29 +178,30 @@ export interface MongeringPeers {
   readonly hasUnknownPeers: boolean;
   /** Returns a random peer of the subset other than `except`, or undefined if none was found. */
   pick(except: Peer | undefined): Peer | undefined;
-  /** Implements `SessionStrategy.ackDelayOf` for all peers, including peers outside the subset. */
+  /** Returns how long a peer may delay its acknowledgments, in milliseconds. The peer need not belong to the subset. */
   ackDelayOf(peer: Peer): number;
 }
 
 /**
- * One round of early Statuses (A4 in docs/reference/protocol.md).
+ * Sends a Status to a few neighbors soon after mongering of a rumor stops, ahead of the next anti-entropy exchange (A4
+ * in docs/reference/protocol.md).
  *
- * Mongering misses some neighbors, and the next anti-entropy exchange may be a second away. When a node stops mongering
- * a rumor, it therefore sends a Status to a few neighbors that have sent no gossip since the rumor arrived. The
- * Statuses are sent one at a time, so that a neighbor can be skipped if it sends gossip in the meantime.
+ * Mongering misses some neighbors, and the next anti-entropy exchange may be a second away. These early Statuses go to
+ * neighbors that have sent no gossip since the rumor arrived. They are sent one at a time, so that a neighbor can be
+ * skipped if it sends gossip in the meantime.
  */
 class EarlyStatuses implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
   /**
-   * Arrival time of the newest rumor of this round, in milliseconds. Neighbors that have sent gossip after this time
-   * are skipped.
+   * Arrival time of the newest rumor that these Statuses advertise, in milliseconds. Neighbors that have sent gossip
+   * since then are skipped.
    */
   private since = -1;
-  /** The peer that delivered the newest rumor of this round. This peer needs no Status. */
+  /** The peer that delivered the newest rumor. It already has that rumor, so it is not sent a Status. */
   private lastSender: Peer | undefined = undefined;
-  /** The neighbors that have already been handled since the newest rumor arrived. */
+  /** The neighbors that have already been chosen to receive a Status since the newest rumor arrived. */
   private visited: readonly Peer[] = EMPTY;
   /**
    * Time at which a Status was sent to the first neighbor in `visited`, in milliseconds, or -1 if none has been sent.
@@ -203,7 +213,7 @@ class EarlyStatuses implements Timer {
   private cursor: number;
   /** Number of neighbors that remain to be examined. */
   private remaining = 0;
-  /** Number of Statuses that may still be sent in this round. */
+  /** Number of additional neighbors that may be sent a Status. */
   private budget = 0;
 
   constructor(
@@ -214,7 +224,8 @@ class EarlyStatuses implements Timer {
   }
 
   /**
-   * Adds a rumor that this node has stopped mongering to the round, and resets the number of Statuses that may be sent.
+   * Schedules Statuses for a rumor that this node has stopped mongering. Up to `MAX_EARLY_STATUSES` more neighbors will
+   * receive one.
    */
   add({ at, receivedFrom }: LogEntry): void {
     const { context, peers, settings } = this.parts;
@@ -247,8 +258,8 @@ class EarlyStatuses implements Timer {
   }
 
   /**
-   * Postpones the round while the node is under load, because most missing rumors are then still in transit. When the
-   * round resumes, every neighbor is a candidate again, including those that sent gossip in the meantime.
+   * Postpones the Statuses while the node is under load, because most missing rumors are then still in transit. When
+   * sending resumes, even the neighbors that sent gossip in the meantime are candidates.
    */
   private postpone(now: number): void {
     this.since = now + LOAD_CHECK_INTERVAL_MS;
@@ -261,7 +272,7 @@ class EarlyStatuses implements Timer {
     timers.arm(this, now + Math.ceil(random.fraction() * this.maxDelay));
   }
 
-  /** Returns the next neighbor that may be missing a rumor of this round, or undefined if none is left. */
+  /** Returns the next neighbor that may be missing a recently mongered rumor, or undefined if none is left. */
   private nextPeer(): Peer | undefined {
     const { peers } = this.parts;
     for (; this.remaining > 0 && peers.count > 0; this.remaining--, this.cursor++) {
@@ -295,14 +306,20 @@ class EarlyStatuses implements Timer {
   }
 }
 
-/** Maximum number of early Statuses after a rumor is added to the round. */
+/**
+ * Maximum number of neighbors that are sent a Status when a node stops mongering a rumor. The Status lets a neighbor
+ * notice that it missed the rumor without waiting for anti-entropy.
+ */
 const MAX_EARLY_STATUSES = 2;
 
-/** Maximum number of neighbors to examine after a rumor is added to the round. */
+/** Maximum number of neighbors that `EarlyStatuses` examines to find those that may have missed a rumor. */
 const MAX_SCANNED_PEERS = 64;
 
-/** Upper bound for the adaptive delay between two early Statuses, in milliseconds. */
+/**
+ * Cap on the delay between two Statuses from `EarlyStatuses`, in milliseconds. The delay grows with the time that
+ * mongering took. A higher `earlyStatusDelay` setting overrides the cap.
+ */
 const MAX_STATUS_DELAY_MS = 100;
 
-/** Interval between checks of whether the load has ended, in milliseconds. */
+/** Interval at which `EarlyStatuses` checks whether the node is still under load, in milliseconds. */
 const LOAD_CHECK_INTERVAL_MS = 100;

@@ -15,8 +15,8 @@ export class ReplicaTracker implements Timer {
   isArmed = false;
   next: Timer | undefined = undefined;
   /**
-   * Change counter for waiting callers. It increases when a neighbor reports new progress, and also periodically while
-   * a request is pending.
+   * Counter that tells callers who are waiting for replicas to check again. It increases when a neighbor reports new
+   * progress, and periodically while a request is pending.
    */
   version = 0;
   /**
@@ -89,8 +89,8 @@ export class ReplicaTracker implements Timer {
   }
 
   /**
-   * Polls the neighbors that are not known to have the rumor `id`. Peers without bundle support are skipped because
-   * they acknowledge each rumor immediately.
+   * Asks the neighbors that are not known to have the rumor `id` for their Status. Peers without protocol extensions
+   * are skipped, because they acknowledge each rumor immediately.
    */
   private poll(id: number): void {
     const { peers, vector, context } = this.parts;

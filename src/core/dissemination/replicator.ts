@@ -36,7 +36,10 @@ export interface StatusPolicy {
 export abstract class Replicator implements SessionStrategy {
   readonly sessions: PeerSessions;
   private readonly acknowledgments: Acknowledgments;
-  /** Limits comparison work. Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
+  /**
+   * Limits the CPU time spent on comparing version vectors. Created once the node has more than
+   * `MAX_FULLY_COMPARED_ORIGINS` origins.
+   */
   private unlisted: UnlistedOrigins | undefined = undefined;
 
   constructor(protected readonly parts: NodeParts) {
@@ -62,8 +65,8 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Sends a rumor to all validated peers immediately. This is needed for a message that replaced a route rumor, because
-   * a peer's version vector does not show whether the peer has the message or only the route rumor.
+   * Sends a rumor to all validated peers immediately. This is needed when a message replaces a route rumor with the
+   * same ID. Version vectors contain only IDs, so they cannot show which peers are missing the message.
    */
   protected sendToAll(rumor: Rumor, except: Peer): void {
     const { validated } = this.parts.peers;
@@ -108,8 +111,8 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Processes a reference node's acknowledgment of a route rumor, which contains only the origin's name (D4). Returns
-   * the acknowledged rumors.
+   * Processes the acknowledgment of a route rumor from a peer that uses the reference dialect. Such an acknowledgment
+   * contains only the origin's name (D4 in docs/reference/protocol.md). Returns the acknowledged rumors.
    */
   private acknowledgeRoute(name: string, from: Peer): readonly Rumor[] {
     const acknowledged: Rumor[] = [];
@@ -202,8 +205,8 @@ export abstract class Replicator implements SessionStrategy {
    * Adds an origin to the queue of origins whose rumors the peer is missing. If the queue is full, a random origin is
    * evicted.
    *
-   * Only an origin that the peer listed in its Status can evict another. Listed origins have priority because the peer
-   * may reject unlisted origins if its origin table is full.
+   * Only an origin that appears in the peer's Status can evict another. Such origins have priority because the peer
+   * already tracks them, whereas it may have no room for new origins.
    */
   private addBehind(session: PeerSession, { origin, from }: Gap, maxBehind: number): void {
     const progress = session.progressOf(origin, 1);
@@ -228,17 +231,17 @@ export abstract class Replicator implements SessionStrategy {
   /** Requests the rumors that the peer has and this node is missing, unless `policy` handles them. */
   private handleAhead(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     if (policy?.onAhead(comparison.ahead, session.peer)) return;
-    // If the peer supports bundles, request the rumors now. Its acknowledgments list only some origins, so they would
-    // not reveal the missing rumors again.
+    // A peer that supports bundles sends partial Statuses as acknowledgments, which may never reveal this gap again.
+    // Request the rumors from such a peer now.
     const isDone = session.behind.length === 0 || session.state === 'catch-up';
     if (isDone || this.parts.peers.hasCapability(session.peer, Capability.bundles))
       this.requestMissing(session, comparison);
   }
 
   /**
-   * Handles an unvalidated peer whose amplification budget is too low to send any of its missing rumors. Clears the
-   * send queue and sends probes, whose replies raise the budget. A peer that supports bundles receives an address
-   * challenge instead (see `Node.checkAddress`).
+   * Handles an unvalidated peer to which the amplification limit allows no rumor to be sent yet. Clears the send queue
+   * and sends small Statuses, because each reply from the peer raises the limit. A peer that supports extensions
+   * receives an address challenge instead (see `Node.checkAddress`).
    */
   private defer(session: PeerSession): void {
     const { origin, nextId } = session.behind.reduce((a, b) => (b.origin.name.length < a.origin.name.length ? b : a));
@@ -279,8 +282,8 @@ export abstract class Replicator implements SessionStrategy {
 
   /**
    * Announces this node's capabilities once to a peer that supports bundles, so that the peer can batch its
-   * acknowledgments. Unvalidated peers are skipped. Their small amplification budget is better spent on a rumor,
-   * because acknowledging the rumor validates their address.
+   * acknowledgments. Unvalidated peers are skipped because very few bytes may be sent to them. Those bytes are better
+   * spent on a rumor, whose acknowledgment validates the peer's address.
    */
   private announceCapabilities(peer: Peer): void {
     if (
@@ -300,19 +303,28 @@ export abstract class Replicator implements SessionStrategy {
   }
 }
 
-/** Maximum number of origins for which every Status is compared in full, without a budget. */
+/**
+ * Maximum number of origins for which every Status is compared with the entire version vector. With more origins,
+ * `UnlistedOrigins` limits the work.
+ */
 const MAX_FULLY_COMPARED_ORIGINS = 1_024;
 /**
- * Number of origins that are still compared after a peer has used up its comparison budget, in addition to the origins
- * that its Status lists.
+ * Number of origins to sample when a peer sends Statuses too often for each one to be compared with the entire version
+ * vector. The origins that appear in the Status are always compared too.
  */
 const ORIGIN_SAMPLE_SIZE = 512;
-/** Interval at which comparison budgets are renewed, in milliseconds. A peer's budget covers one full comparison. */
+/**
+ * Interval at which each peer is allowed one comparison with the entire version vector, in milliseconds. See
+ * `UnlistedOrigins`.
+ */
 const BUDGET_PERIOD_MS = 250;
-/** Comparison budget that all discovered peers share, as a multiple of the budget of one peer. */
+/** Number of full version vector comparisons that all discovered peers together may trigger per `BUDGET_PERIOD_MS`. */
 const DISCOVERED_BUDGET_FACTOR = 4;
 
-/** The origins to compare even though a Status does not list them. */
+/**
+ * Origins that do not appear in a peer's Status but must still be checked, because the peer may be missing their
+ * rumors.
+ */
 interface Unlisted {
   readonly origins: readonly Origin[];
   readonly isAll: boolean;
@@ -398,8 +410,8 @@ const MAX_BEHIND_ORIGINS_RESTRICTED = 64;
 const MAX_UNRESTRICTED_SESSIONS = 128;
 
 /**
- * Minimum number of entries in a Status that may have been truncated. The sender of such a Status may already have some
- * of the origins that it did not list, so those origins are sent starting at a random position.
+ * Number of entries at which a Status may have been truncated to fit a datagram. Its sender may then already have some
+ * of the omitted origins. This node therefore starts at a random origin when it sends their rumors.
  */
 const MIN_TRUNCATED_ENTRIES = 128;
 
@@ -414,9 +426,9 @@ interface Gap {
 
 /** The differences between a peer's version vector and this node's version vector. */
 class VectorComparison {
-  /** Number of this node's origins that the Status lists. */
+  /** Number of origins that appear both in the peer's Status and in this node's origin table. */
   listedCount = 0;
-  /** The origins on which the peer is behind. Origins that the Status lists come first. */
+  /** The origins for which the peer is missing rumors. Origins that appear in the peer's Status come first. */
   behind: readonly Gap[] = EMPTY;
   /** This node's version vector entries for the origins on which the peer is ahead. */
   ahead: readonly Want[] = EMPTY;
@@ -425,13 +437,14 @@ class VectorComparison {
   /** Total number of rumors that the peer is missing. */
   behindCount = 0;
   /**
-   * An origin whose rumors cannot be sent to this peer. The peer would first need every route rumor that one of the
-   * origin's signatures implies, and there are too many of them (K14 in docs/reference/protocol.md).
+   * An origin whose rumors cannot be sent to this peer, if any. One of its signed rumors skips many route rumor IDs.
+   * The peer does not verify signatures, so it would first need all of those route rumors (K14 in
+   * docs/reference/protocol.md).
    */
   withheld: Origin | undefined = undefined;
-  /** Whether the Status covers only the origins that it lists. */
+  /** Whether the Status is partial, so that it says nothing about the origins that it omits. */
   readonly isListedOnly: boolean;
-  /** Whether only a sample of the unlisted origins was compared. */
+  /** Whether only a sample of the origins that the Status omits was compared, to save CPU time. */
   readonly isPartial: boolean;
   private readonly stamp = ++comparisonCount;
   /**

@@ -56,7 +56,7 @@ export class PeerSession {
   /** Time at which `inFlightCount` last rose from zero, in milliseconds. */
   inFlightSince = 0;
   state: SessionState = 'replicate';
-  /** Whether the `catchUpRate` limit is the only thing that delays the next rumor. */
+  /** Whether sending to the peer is paused only because of the `catchUpRate` limit. */
   isWaitingForPacer = false;
   /** Number of times that sending has paused because of `catchUpRate`. */
   pauseCount = 0;
@@ -71,7 +71,7 @@ export class PeerSession {
    * pending. Retransmissions do not change this time.
    */
   unansweredSince = -1;
-  /** Number of retransmission probes since the peer's last Status. */
+  /** Number of times since the peer's last Status that the retransmission timer has tried to get a response. */
   probeCount = 0;
   /**
    * Time at which this node last requested missing rumors from the peer, in milliseconds, or -1 if the next request is
@@ -117,7 +117,7 @@ export class PeerSession {
     if (this.state === 'silent') this.state = 'replicate';
   }
 
-  /** Ends catch-up because the peer has no missing rumors left. */
+  /** Leaves the rate-limited `catch-up` state, because the peer is no longer missing any rumors. */
   onUpToDate(): void {
     this.state = 'replicate';
   }
@@ -157,8 +157,8 @@ export class PeerSession {
   }
 
   /**
-   * Whether this session has had several rumors in flight at once. Busy sessions retransmit after a timeout that is
-   * based on the round-trip time.
+   * Whether this session has ever had `BUSY_THRESHOLD` rumors in flight at once. Such a session retransmits after a
+   * timeout that is based on the round-trip time, instead of waiting for `ackTimeout`.
    */
   get isBusy(): boolean {
     return this.maxInFlight >= BUSY_THRESHOLD;
@@ -228,22 +228,22 @@ export class PeerSession {
   }
 }
 
-/** Number of rumors in flight at which a session counts as busy. */
+/** Number of unacknowledged rumors at which a session counts as busy. A busy session retransmits lost rumors sooner. */
 const BUSY_THRESHOLD = 4;
 
 /**
- * Number of queued origins that `sendBehind` still examines when the window or the rate limit blocks sending. The queue
- * can contain thousands of origins, so the rest are skipped.
+ * Number of origins at the front of a peer's send queue that `sendBehind` always examines. The queue can contain
+ * thousands of origins, so later ones are skipped while the send window or the rate limit blocks sending.
  */
 const MIN_SCANNED_ORIGINS = 64;
 
 /**
- * Number of rate limit pauses after which catch-up switches to the next origin. One to eight rumors are sent between
- * two pauses.
+ * Number of times that the `catchUpRate` limit pauses sending before the next origin in the queue gets a turn. One to
+ * eight rumors are sent between two pauses.
  */
 const PAUSES_PER_ORIGIN = 128;
 
-/** Maximum number of origins that a session tracks without pruning. */
+/** Number of origins above which a session discards its state for the origins that have nothing in flight or queued. */
 const MAX_RETAINED_ORIGINS = 64;
 
 /** The callbacks that sessions need from the dissemination strategy. */
@@ -316,8 +316,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Closes the peer's session if it is idle. The session stays open if it is busy, if the node is under load, or if it
-   * is still needed to rate-limit requests.
+   * Closes the peer's session if no rumors are in flight or queued. The session stays open if it has carried heavy
+   * traffic (`isBusy`), if the node is under load, or if it is still needed to rate-limit requests.
    */
   closeIfIdle(peer: Peer): void {
     const session = this.get(peer);
@@ -338,7 +338,7 @@ export class PeerSessions implements Timer {
     }
   }
 
-  /** Returns a configured peer whose session is silent, if any. */
+  /** Returns a configured peer that has not responded for `ackTimeout`, if any. */
   findSilentPeer(): Peer | undefined {
     for (let session = this.sessions.first; session !== undefined; session = session.next)
       if (session.state === 'silent' && this.parts.peers.isConfigured(session.peer)) return session.peer;
@@ -377,8 +377,8 @@ export class PeerSessions implements Timer {
       return false;
     this.track(session);
     if (!(announce ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
-      // Do not queue rumors for a silent peer, because the queue would refill the window after every timeout. The
-      // peer's next Status will reveal what it is missing.
+      // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
+      // timeout. The peer's next Status will reveal what it is missing.
       if (progress.nextId <= rumor.id && session.state !== 'silent') session.addBehind(progress, true);
       return false;
     }
@@ -479,9 +479,9 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Sends one missing rumor. Before a route rumor, this method also sends the signed rumor that authenticates it (K10
-   * in docs/reference/protocol.md). Route rumors are stored without their signatures, so a peer that verifies signatures would
-   * otherwise reject them.
+   * Sends one rumor that the peer is missing. Route rumors are stored without their signatures, so a peer that verifies
+   * signatures would reject them. A route rumor is therefore preceded by the later signed rumor that authenticates it
+   * (K10 in docs/reference/protocol.md).
    */
   private sendMissingRumor(session: PeerSession, progress: Progress, rumor: Rumor): boolean {
     const voucher = progress.origin.findCoveringRumor(rumor);
@@ -499,8 +499,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Returns whether a rumor may be sent after a coin flip. Under load, this is allowed only if nothing is in flight to
-   * the peer.
+   * Returns whether mongering may forward a rumor to this peer after a coin flip. The send window must have space.
+   * Under load, nothing else may be in flight to the peer.
    */
   private mayRepeat(session: PeerSession): boolean {
     return session.inFlightCount === 0 || (this.hasWindowSpace(session) && !this.isLoaded);
@@ -585,7 +585,10 @@ export class PeerSessions implements Timer {
     return this.catchUpPacer;
   }
 
-  /** Returns the cost of a rumor in datagrams. The cost is a fraction if the rumor can share a bundle. */
+  /**
+   * Returns how many datagrams a rumor counts as for rate limiting. The result is a fraction if the peer accepts
+   * several rumors in one datagram.
+   */
   private costOf(rumor: Rumor, session: PeerSession): number {
     if (!this.parts.peers.hasCapability(session.peer, Capability.bundles)) return 1;
     return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
@@ -738,7 +741,10 @@ export class PeerSessions implements Timer {
     );
   }
 
-  /** Returns the time of the next probe, in milliseconds. The interval doubles with each unanswered probe. */
+  /**
+   * Returns the time at which to retransmit if the peer still has not responded, in milliseconds. The interval doubles
+   * with each unanswered attempt.
+   */
   private probeAt(session: PeerSession): number {
     const since = Math.max(
       session.heardAt,
@@ -747,7 +753,10 @@ export class PeerSessions implements Timer {
     return since + this.retransmitTimeout(session) * 2 ** session.probeCount;
   }
 
-  /** Returns the time at which `resume` must next run, in milliseconds, or Infinity if it is not needed. */
+  /**
+   * Returns the time at which a stalled session must next retransmit or continue sending, in milliseconds, or Infinity
+   * if there is no need.
+   */
   private resumeAt(session: PeerSession): number {
     if (!this.mayStall(session)) return Number.POSITIVE_INFINITY;
     return session.isWaitingForPacer ? Math.min(this.probeAt(session), this.catchUp.readyAt) : this.probeAt(session);
@@ -808,11 +817,14 @@ class Progress {
   nextId: number;
   /** Whether the peer is known to be missing rumors of this origin. */
   isBehind = false;
-  /** Whether this object is in the session's `behind` queue. The peer may have caught up since it was queued. */
+  /**
+   * Whether this origin is in the session's send queue (`PeerSession.behind`). The peer may have caught up since it was
+   * queued.
+   */
   isQueued = false;
   /**
-   * Last time at which most of the rumors that the peer acknowledged had been delivered by other nodes, in
-   * milliseconds, or -1 if this has never happened.
+   * Last time at which a Status showed that the peer gets most of this origin's rumors from other nodes, in
+   * milliseconds, or -1 if none has.
    */
   servedByOthersAt = -1;
   /** Number of times that the peer's first missing rumor has been retransmitted without progress. */

@@ -23,7 +23,7 @@ export class SimpleMode {
    */
   publish(text: string): number {
     const message = simple(this.context.name, this.address, text);
-    // Append to the log first, so that `DurabilityGate` delays the packets until the message is durable.
+    // Append to the log first. `DurabilityGate` then holds back the packets until the message is safely on disk.
     const position = this.record(message, undefined);
     this.forward(message, undefined);
     return position;

@@ -10,7 +10,7 @@ import type { Origin } from '../rumors/origin.js';
  * Selects the neighbors that send this node the rumors of one origin (X15 in docs/reference/protocol.md).
  *
  * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The other neighbors
- * send tree entries, which show when they could have delivered each rumor.
+ * only advertise their rumors (see `TreeEntry`), which shows when they could have delivered each rumor.
  *
  * A neighbor that appears to be faster than the parent gets a trial period. It is asked to send the next rumor too, and
  * becomes the parent only if its copy really arrives first. A neighbor therefore cannot disconnect this node from the
@@ -23,8 +23,8 @@ class ParentChoice {
   private count = 0;
   private lastId = 0;
   /**
-   * Earliest time at which any neighbor delivered, or could have delivered, the latest rumor, in milliseconds. That
-   * neighbor is stored in `earliest`.
+   * Earliest time at which any neighbor had the origin's latest rumor ready for this node, in milliseconds. The
+   * neighbor may have sent the rumor or only advertised it. `earliest` is that neighbor.
    */
   private earliestAt = 0;
   private earliest: Peer | undefined = undefined;
@@ -39,7 +39,7 @@ class ParentChoice {
   private lead = 0;
   private lastLeadId = 0;
 
-  /** Returns the time since the latest rumor arrived or could have arrived, in milliseconds. */
+  /** Returns how long ago the origin's latest rumor first became available from any neighbor, in milliseconds. */
   ageAt(now: number): number {
     return Math.min(MAX_AGE_MS, Math.max(0, Math.round(now - this.earliestAt)));
   }
@@ -173,11 +173,14 @@ class ParentChoice {
 export class Branch extends ParentChoice {
   /** Number of hops from the origin to this node along the path of the first rumor, or 0 if unknown. */
   hops = 0;
-  /** Queue states that `EntryQueue` maintains, with two bits for each of the first `MAX_BITMAP_QUEUES` neighbors. */
+  /**
+   * Bit field in which each neighbor's `EntryQueue` records whether an update about this origin is queued. It has two
+   * bits for each of the first `MAX_BITMAP_QUEUES` neighbors.
+   */
   entryStates = 0;
   /**
-   * The neighbors that have subscribed to or unsubscribed from this origin. The first `childCount` neighbors are the
-   * subscribers. The others receive the origin's rumors from other nodes.
+   * The neighbors that have told this node whether to forward this origin's rumors to them. The first `childCount`
+   * neighbors want the rumors. The others receive them from other nodes.
    */
   private knownPeers: readonly Peer[] = NO_PEERS;
   private childCount = 0;
@@ -187,8 +190,8 @@ export class Branch extends ParentChoice {
   }
 
   /**
-   * Returns true if a neighbor has subscribed to this origin, false if it has unsubscribed, and undefined if it has
-   * done neither.
+   * Returns whether a neighbor has asked this node to forward this origin's rumors to it, or undefined if the neighbor
+   * has stated no preference.
    */
   subscriptionOf(peer: Peer): boolean | undefined {
     const at = this.knownPeers.indexOf(peer);
@@ -218,10 +221,10 @@ function without(peers: readonly Peer[], peer: Peer): readonly Peer[] {
 
 const NO_PEERS: readonly Peer[] = [];
 
-/** Maximum age that a tree entry can encode, in milliseconds (about 49 days). */
+/** Maximum value of `TreeEntry.age`, in milliseconds (about 49 days). */
 const MAX_AGE_MS = 2 ** 32 - 1;
 
-/** Margin by which a neighbor must beat the parent to count as faster, in milliseconds. */
+/** Time by which a neighbor must beat the current parent in the broadcast tree to count as faster, in milliseconds. */
 const LEAD_MARGIN_MS = 1;
 
 /**
@@ -231,8 +234,8 @@ const LEAD_MARGIN_MS = 1;
 const RANDOM_PATH_RUMORS = 2;
 
 /**
- * Length of each origin's warm-up phase, in rumors. During this phase, a faster neighbor is tried out as the parent
- * immediately.
+ * Number of an origin's first rumors during which the broadcast tree adapts quickly. In this phase, a neighbor only has
+ * to be faster once to be tried out as the parent.
  */
 const WARM_UP_RUMORS = 6;
 

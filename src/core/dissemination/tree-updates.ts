@@ -13,7 +13,10 @@ import type { Timer } from '../protocol/timers.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
 import type { Branch } from './tree-branch.js';
 
-/** Identifies the origin of a tree entry by its branch, or by its name if the origin has no branch yet. */
+/**
+ * The origin that a `TreeEntry` is about. This is the origin's tree state (`Branch`), or its name if there is no such
+ * state yet.
+ */
 export type EntrySubject = Branch | string;
 
 /** Builds the current tree entry about an origin for one peer. */
@@ -51,8 +54,8 @@ export class TreeUpdates implements Timer {
   ) {}
 
   /**
-   * Queues a tree entry for a peer. `isAwaited` marks an entry that `cancel` must not remove, for example an
-   * acknowledgment or a subscription.
+   * Queues a `TreeEntry` about an origin for a peer. Set `isAwaited` if the peer is waiting for the entry, for example
+   * because it acknowledges a rumor. `cancel` does not remove such entries.
    */
   add(peer: Peer, branch: Branch, isAwaited: boolean): void {
     const updates = this.updatesFor(peer);
@@ -164,7 +167,10 @@ export class TreeUpdates implements Timer {
 /** How long a tree entry that acknowledges rumors is delayed to allow batching, in milliseconds. */
 export const TREE_ACK_DELAY_MS = 40;
 
-/** Minimum interval between batches of tree entries that are piggybacked on rumors to one peer, in milliseconds. */
+/**
+ * Minimum time after a batch of tree entries before more entries may be sent along with a rumor to the same peer, in
+ * milliseconds.
+ */
 const MIN_PIGGYBACK_INTERVAL_MS = 100;
 
 /**
@@ -172,11 +178,15 @@ const MIN_PIGGYBACK_INTERVAL_MS = 100;
  */
 const MAX_ENTRIES_PER_PACKET = 240;
 
-/** Queue state of an origin that has no pending entry. */
+/** State of an origin in an `EntryQueue` if no tree entry about it is waiting to be sent. */
 const NOT_QUEUED = 0;
-/** Queue state of an entry that can be canceled if the peer turns out to be up to date. */
+/**
+ * State of a queued tree entry that only advertises rumors. It is canceled if the peer turns out to have them already.
+ */
 const OPTIONAL = 1;
-/** Queue state of an entry that the peer is waiting for. */
+/**
+ * State of a queued tree entry that must be sent because the peer is waiting for it, for example as an acknowledgment.
+ */
 const AWAITED = 2;
 
 /**
@@ -211,14 +221,15 @@ class EntryQueue {
   }
 
   add(subject: EntrySubject, isAwaited: boolean): void {
-    // The origin is already queued by name, because it was requested before it had a branch.
+    // Skip an origin that is already queued under its name. This happens if its rumors were requested before any had
+    // arrived.
     if (typeof subject !== 'string' && this.states?.has(subject.origin.name)) return;
     const state = this.stateOf(subject);
     if (state === NOT_QUEUED) this.subjects = appendItem(this.subjects, subject);
     if (state !== AWAITED) this.setState(subject, isAwaited ? AWAITED : OPTIONAL);
   }
 
-  /** Cancels the entry for a branch, unless the peer is waiting for it. */
+  /** Cancels the queued tree entry about an origin, unless the peer is waiting for that entry. */
   cancel(branch: Branch): void {
     if (this.stateOf(branch) === OPTIONAL) this.setState(branch, NOT_QUEUED);
   }
@@ -362,7 +373,10 @@ const MAX_MISSING_ORIGINS = 4_096;
  */
 const MAX_HOLDERS = 64;
 
-/** Number of retries per origin, after which the missing rumors are left to anti-entropy. */
+/**
+ * Maximum number of times that a request for an origin's missing rumors is retried. After that, anti-entropy must
+ * repair the gap.
+ */
 const MAX_RETRIES = 8;
 
 /** Time to wait before requesting missing rumors from the next neighbor that has them, in milliseconds. */

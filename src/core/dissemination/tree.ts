@@ -48,13 +48,15 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly servedElsewhere = new Set<Peer>();
   private readonly firstRumors: FirstRumors;
   private readonly losses = new LossEstimate();
-  /** The branch of each origin, indexed by `Origin.index`. */
+  /** This node's parents and children in each origin's broadcast tree, indexed by `Origin.index`. */
   private readonly branches: (Branch | undefined)[] = [];
-  /** Total number of subscription states (subscribed or unsubscribed) that are stored for all neighbors and origins. */
+  /**
+   * Number of (neighbor, origin) pairs for which this node has recorded whether the neighbor wants the origin's rumors.
+   */
   private subscriptionCount = 0;
   /**
-   * The new rumors that arrived in the current event-loop iteration. Forwarding them requires the distance to their
-   * origins, which comes from tree entries in the same iteration. They are therefore forwarded when the iteration ends.
+   * The new rumors that arrived in the current event-loop iteration. They are forwarded when the iteration ends,
+   * because forwarding depends on the distance to the origin, which a later packet in the same iteration may report.
    */
   private readonly arrived: { readonly rumor: Rumor; readonly branch: Branch; readonly from: Peer }[] = [];
   private readonly random: Random;
@@ -95,8 +97,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
-    // Tree entries contain only IDs, so they do not show whether a peer has this message or the route rumor that it
-    // replaced.
+    // The tree's control packets contain only IDs, so they cannot show whether a peer has this message or the route
+    // rumor that it replaced. Send the message to all peers instead.
     this.mongering.onReplaced(rumor, from);
   }
 
@@ -195,8 +197,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Records two values from a tree entry: whether the neighbor subscribes to the origin, and the distance to the
-   * origin.
+   * Records whether a neighbor wants this node to forward an origin's rumors to it. Also records this node's distance
+   * from the origin if it was unknown.
    */
   private recordSubscription({ isWanted, hops }: TreeEntry, branch: Branch, from: Peer): void {
     const known = branch.subscriptionOf(from);
@@ -204,8 +206,8 @@ export class Tree implements Dissemination, StatusPolicy {
       known !== undefined || this.subscriptionCount < MAX_SUBSCRIPTIONS || this.parts.peers.isConfigured(from);
     if (known === undefined && hasCapacity) this.subscriptionCount++;
     if (known !== isWanted && hasCapacity) branch.setSubscription(from, isWanted);
-    // A parent always unsubscribes from its children. That does not prove that it has another path to the rest of the
-    // network.
+    // A neighbor that declines this origin's rumors normally has another link to the network. This node's parent is an
+    // exception: it always declines them, because it is the one that sends them here.
     const isParent = branch.isChosen(from);
     if (!isWanted && !isParent) this.servedElsewhere.add(from);
     if (branch.hops > 0 || hops === 0) return;
@@ -225,23 +227,26 @@ export class Tree implements Dissemination, StatusPolicy {
     return localNextId;
   }
 
-  /** Evaluates a neighbor as a parent, given the time at which it could have delivered a rumor. */
+  /**
+   * Considers a neighbor as a new or additional parent in the origin's tree. `at` is the time at which the neighbor
+   * could have delivered rumor `id`.
+   */
   private compare(branch: Branch, id: number, peer: Peer, at: number): void {
     this.announceTrial(branch, branch.compare(id, peer, at));
     if (branch.addExtra(peer, this.extraParents)) this.updates.addUrgent(peer, branch);
   }
 
   /**
-   * Number of extra parents to use for each origin. None are used under load, because a late rumor is then probably
-   * waiting in a queue rather than lost.
+   * Number of additional neighbors that should send this node each origin's rumors, to make up for packet loss. The
+   * number is 0 under load, because a late rumor is then probably waiting in a queue rather than lost.
    */
   private get extraParents(): number {
     return this.mongering.sessions.isLoaded ? 0 : this.losses.extraParents;
   }
 
   /**
-   * Subscribes to a neighbor in order to try it out as the new parent. Also sends a tree entry to some other neighbors
-   * to inform them that rumors now reach this node earlier.
+   * Asks a neighbor to forward an origin's rumors, in order to try it out as the new parent. Also tells some other
+   * neighbors that those rumors now reach this node earlier.
    */
   private announceTrial(branch: Branch, tried: Peer | undefined): void {
     if (tried === undefined) return;
@@ -256,14 +261,15 @@ export class Tree implements Dissemination, StatusPolicy {
     if (rumor.origin !== this.parts.context.name) branch.addExtra(from, this.extraParents);
     this.updates.add(from, branch, true);
     if (!this.mongering.sessions.isLoaded) return;
-    // `spread` skips unsubscribed peers such as the parent, so there is no need to track which rumors they have.
+    // `spread` never sends to a peer that has declined this origin's rumors, so there is no need to track what such a
+    // peer has.
     if (branch.subscriptionOf(from) !== false) this.mongering.sessions.recordPeerHas(rumor, from);
     this.updates.acknowledgeSoon(from);
   }
 
   /**
-   * Sends a new rumor to the neighbors that have subscribed or are probably missing it. Some of the other neighbors
-   * receive a tree entry that advertises the rumor.
+   * Sends a new rumor to the neighbors that have asked for its origin's rumors or are probably missing it. Some of the
+   * other neighbors are only told that this node has the rumor.
    */
   private spread(rumor: Rumor, branch: Branch, from: Peer | undefined): void {
     const { count, validated } = this.parts.peers;
@@ -299,8 +305,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Returns whether to push a rumor to a neighbor. This node's own rumors (`isOwn`) go to all neighbors that have not
-   * unsubscribed, because no other path can be faster.
+   * Returns whether to send a rumor to a neighbor rather than only advertise it. This node's own rumors (`isOwn`) go to
+   * every neighbor that has not declined them, because no other path can be faster.
    */
   private shouldPush(peer: Peer, branch: Branch, subscription: boolean | undefined, isOwn: boolean): boolean {
     if (subscription !== undefined) return subscription;
@@ -310,8 +316,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Pushes a rumor to a neighbor. If the neighbor has neither subscribed nor unsubscribed, it also receives a tree
-   * entry with the distance to the origin.
+   * Sends a rumor to a neighbor. If the neighbor has not yet said whether it wants the origin's rumors, it is also told
+   * its distance from the origin.
    */
   private send(rumor: Rumor, branch: Branch, subscription: boolean | undefined, peer: Peer): void {
     this.mongering.sessions.offer(rumor, peer, true);
@@ -320,8 +326,9 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Queues a tree entry that advertises a rumor to a neighbor. If the neighbor has neither subscribed nor unsubscribed,
-   * the entry is sent immediately, because this node may be its only source.
+   * Tells a neighbor that this node has a new rumor, without sending the rumor. The notice is normally batched. It is
+   * sent immediately if the neighbor has not yet said whether it wants the origin's rumors, because this node may be
+   * its only source.
    */
   private advertise(branch: Branch, subscription: boolean | undefined, peer: Peer): void {
     if (subscription === undefined) this.updates.addUrgent(peer, branch);
@@ -341,8 +348,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Builds the tree entry for an origin that was requested by name. The origin's first rumor may have arrived since the
-   * request was queued.
+   * Builds the `TreeEntry` that requests the rumors of an origin that was unknown when the request was queued. The
+   * origin's first rumor may have arrived in the meantime.
    */
   private describeRequested(origin: string, peer: Peer): TreeEntry {
     const branch = this.findBranch(origin);
@@ -351,8 +358,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Returns the number of hops from the origin to a neighbor through this node. Unless this node is the origin, the
-   * result is 0 if the distance is unknown or if the neighbor has already subscribed or unsubscribed.
+   * Returns the number of hops from the origin to a neighbor through this node. A node other than the origin returns 0
+   * if the distance is unknown or if the neighbor has already said whether it wants the origin's rumors.
    */
   private hopsTo(peer: Peer, branch: Branch): number {
     if (branch.origin.name === this.parts.context.name) return HOPS_FROM_ORIGIN;
@@ -378,7 +385,9 @@ export class Tree implements Dissemination, StatusPolicy {
     return origin && this.branches[origin.index];
   }
 
-  /** Returns the branch of an origin, creating it if necessary. The origin must be in the origin table. */
+  /**
+   * Returns this node's state for an origin's tree, creating it if necessary. The origin must be in the origin table.
+   */
   private branchOf(name: string): Branch {
     const origin = this.parts.rumors.find(name) as Origin;
     return (this.branches[origin.index] ??= new Branch(origin));
@@ -386,11 +395,14 @@ export class Tree implements Dissemination, StatusPolicy {
 }
 
 /**
- * The `StatusPolicy` that applies to tree entries. A peer is sent missing rumors only for the origins to which it has
- * subscribed. Rumors that this node is missing are requested by `MissingRumors` instead.
+ * The `StatusPolicy` for a peer's tree entries. The peer is sent missing rumors only for the origins that it has asked
+ * this node to forward. Rumors that this node is missing are requested by `MissingRumors` instead.
  */
 class WantedOnly implements StatusPolicy {
-  /** Names of the subscribed origins. Computed lazily because the peer is usually not missing anything. */
+  /**
+   * Names of the origins whose rumors the peer wants. Computed lazily, because the peer is usually not missing
+   * anything.
+   */
   private wanted: ReadonlySet<string> | undefined = undefined;
 
   constructor(private readonly entries: readonly TreeEntry[]) {}
@@ -413,8 +425,9 @@ function statusOf(entries: readonly TreeEntry[]): Status {
 }
 
 /**
- * Maximum number of stored subscription states, which take 8 bytes each. The limit is needed because every discovered
- * peer can subscribe to every origin. Configured peers are exempt.
+ * Maximum number of (neighbor, origin) pairs for which a node records whether the neighbor wants the origin's rumors.
+ * Each pair takes 8 bytes. The limit is needed because every discovered peer can ask for every origin. Configured peers
+ * are exempt.
  */
 const MAX_SUBSCRIPTIONS = 2_097_152;
 
@@ -431,8 +444,8 @@ const HOPS_FROM_ORIGIN = 1;
 const MAX_HOPS = 64;
 
 /**
- * Number of neighbors to which a rumor is advertised even though they have other sources. Every node does the same, so
- * almost every node receives at least one advertisement.
+ * Number of neighbors that are told about a new rumor even though they receive it from other nodes. Every node does the
+ * same, so almost every node hears of the rumor at least once.
  */
 const MAX_ADVERTISED_PEERS = 8;
 
@@ -467,7 +480,7 @@ class MongeredPeers implements MongeringPeers {
 const MAX_DRAWS = 16;
 
 /**
- * Decides which neighbors receive an origin's first rumors, before any neighbor has subscribed or unsubscribed (X14 in
+ * Decides which neighbors receive an origin's first rumors, before the origin's broadcast tree has formed (X14 in
  * docs/reference/protocol.md).
  *
  * A node that is close to the origin sends the rumor to most of its neighbors, because few nodes have it yet. The node
@@ -512,17 +525,19 @@ class FirstRumors {
 }
 
 /**
- * An origin's first rumors are pushed with the highest probability if at least this fraction of nodes is estimated to
- * be missing them.
+ * If at least this fraction of nodes is estimated to be missing a rumor, `FirstRumors` forwards the rumor with the
+ * highest probability.
  */
 const HIGH_MISSING_FRACTION = 0.32;
 /**
- * An origin's first rumors are not pushed if at most this fraction of nodes is estimated to be missing them. The
- * remaining nodes request the rumors instead.
+ * If at most this fraction of nodes is estimated to be missing a rumor, `FirstRumors` does not forward the rumor. The
+ * remaining nodes request it instead.
  */
 const LOW_MISSING_FRACTION = 0.12;
 
-/** Maximum average number of neighbors to which a node pushes each of an origin's first rumors. */
+/**
+ * Maximum average number of neighbors to which a node forwards a rumor before the origin's broadcast tree has formed.
+ */
 const MAX_FIRST_RUMOR_FAN_OUT = 4;
 
 /**
@@ -532,7 +547,10 @@ const MAX_FIRST_RUMOR_FAN_OUT = 4;
 const PRIOR_FRACTION = 0.7;
 const PRIOR_WEIGHT = 2;
 
-/** Estimates the fraction of recent rumors that parents failed to deliver, and derives the number of extra parents. */
+/**
+ * Estimates the fraction of recent rumors that this node's parents in the broadcast trees failed to deliver. The
+ * estimate determines how many additional neighbors are asked to send each rumor.
+ */
 class LossEstimate {
   private fraction = 0;
   private count = 0;
@@ -543,7 +561,10 @@ class LossEstimate {
       ((isLost ? 1 : 0) - this.fraction) / Math.min(LOSS_WINDOW_RUMORS, this.count + INITIAL_LOSS_WEIGHT);
   }
 
-  /** Number of extra parents that are needed to keep the fraction of late rumors at or below `TARGET_LATE_RATE`. */
+  /**
+   * Number of additional neighbors that must send each rumor so that at most `TARGET_LATE_RATE` of the rumors are lost
+   * on all paths.
+   */
   get extraParents(): number {
     let extra = 0;
     if (this.fraction >= NEGLIGIBLE_LOSS_RATE)
@@ -561,11 +582,17 @@ const LOSS_WINDOW_RUMORS = 32;
  */
 const INITIAL_LOSS_WEIGHT = 4;
 
-/** Loss rate below which no extra parents are added. At lower rates, the node simply requests the lost rumors. */
+/**
+ * Loss rate below which a node does not ask additional neighbors to send each rumor. It simply requests the few lost
+ * rumors.
+ */
 const NEGLIGIBLE_LOSS_RATE = 0.03;
 
-/** Acceptable fraction of rumors that none of the parents deliver. */
+/** Acceptable fraction of rumors that do not arrive through the broadcast tree and must be requested. */
 const TARGET_LATE_RATE = 0.01;
 
-/** Maximum number of extra parents. At loss rates of around 50%, more copies would only increase the loss. */
+/**
+ * Maximum number of neighbors, besides the parent, that are asked to send each rumor. At loss rates of around 50%, more
+ * copies would only increase the loss.
+ */
 const MAX_EXTRA_PARENTS = 3;

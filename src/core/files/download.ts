@@ -29,8 +29,8 @@ const PARTS_AHEAD = 2;
 /** Maximum number of 2 MiB file parts to track at once, including parts that are only waiting for their last chunks. */
 const MAX_PARTS = 8;
 /**
- * Maximum number of hash blocks to load in one step. Without this limit, a resumed download would block the node while
- * it scans all the parts that are already stored.
+ * Maximum number of metafiles and tree blocks to load in one call. Without this limit, a resumed download would block
+ * the node while it scans everything that is already stored.
  */
 const MAX_HASH_BLOCKS_PER_STEP = 4;
 
@@ -111,7 +111,7 @@ export class Download implements BlockReceiver {
     this.resumeAt = this.shared.context.now;
   }
 
-  /** Handles the result of an asynchronous read of a hash block from the block store. */
+  /** Handles the result of reading a metafile or tree block asynchronously from the block store. */
   onRead(bytes: Uint8Array | undefined): void {
     if (this.state !== 'running') return;
     this.isHashBlockPending = false;

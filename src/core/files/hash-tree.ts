@@ -118,7 +118,7 @@ interface Branch {
  * regardless of the file size.
  */
 export class HashTree {
-  /** The loaded parts that are still incomplete. */
+  /** The 2 MiB parts of the file whose metafiles have been loaded but whose chunks have not all arrived. */
   readonly parts: FilePart[] = [];
   private readonly path: Branch[] = [];
   private root: HashBlock | undefined = undefined;

@@ -222,7 +222,7 @@ export class RequestScheduler {
     return true;
   }
 
-  /** Emits a `downloading` event for a chunk or the root block. Other hash blocks produce no event. */
+  /** Emits a `downloading` event if the request is for a chunk or for the root of the file's hash tree. */
   private emitDownloading(request: BlockRequest, source: Source): void {
     const { outbox } = this.shared.context;
     const chunk = request.chunk === undefined ? 0 : request.chunk + 1;
@@ -241,7 +241,7 @@ function joinNames(sources: readonly Source[]): string {
   return sources.map(({ name }) => name).join(', ');
 }
 
-/** Minimum congestion window, in blocks. The resulting 128 KiB fit in the buffers along the path. */
+/** Minimum congestion window, in blocks. This is 128 KiB, which is small enough to fit in typical network buffers. */
 const MIN_WINDOW_BLOCKS = 16;
 /**
  * Fraction of the window that must be free before the window is refilled. Refilling in batches keeps the source from
@@ -255,9 +255,9 @@ const REFILL_FRACTION = 0.25;
  */
 const REORDER_THRESHOLD = 4;
 /**
- * Number of blocks that must initially arrive without packet loss before the source may batch several blocks in one
- * reply. Each loss doubles this threshold. However, a loss resets the threshold if it comes after a loss-free run of
- * more than `BATCH_RESET_FACTOR` times the threshold.
+ * Number of blocks that must arrive without packet loss before a source may send several blocks in one reply. This is
+ * the initial threshold, and each loss doubles it. A loss after more than `BATCH_RESET_FACTOR` times the threshold
+ * resets it instead.
  */
 const INITIAL_BATCH_THRESHOLD = 64;
 const BATCH_RESET_FACTOR = 4;
@@ -449,7 +449,8 @@ export interface BlockReceiver {
   /** Called after the block has been received, verified and stored. */
   onBlock(target: BlockTarget, bytes: Uint8Array): void;
   /**
-   * Called if this receiver was waiting for another download's request for the same block, and that download has ended.
+   * Called when the download that requested a block has ended while this download was waiting for the same block. This
+   * download must now request the block itself.
    */
   onAbandoned(target: BlockTarget): void;
   /** Continues the download after all blocks of a reply have been delivered. */

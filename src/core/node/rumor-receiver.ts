@@ -23,8 +23,8 @@ export class RumorReceiver {
   private readonly signedRumors: RumorVerifier | undefined;
   private nameConflictDetector: NameConflictDetector | undefined = undefined;
   /**
-   * The most recent route rumor that may have come from a reference node. `ambiguousCount` is the number of times that
-   * it has arrived in a row.
+   * The last route rumor from a peer whose dialect is unknown (see `isAmbiguous`). `ambiguousCount` is the number of
+   * times that this rumor has arrived in a row.
    */
   private ambiguous: Rumor | undefined = undefined;
   private ambiguousCount = 0;
@@ -98,12 +98,12 @@ export class RumorReceiver {
   }
 
   /**
-   * Stores a rumor and returns the result, or returns `announced` for a route rumor that may come from a reference
-   * node.
+   * Stores a rumor and returns the result. Returns `announced` instead for a route rumor whose sender may use the
+   * reference dialect.
    *
-   * A reference node reuses the ID of its route rumor. A node that stored the route rumor could not detect that the
-   * later message is missing, and a course node would reject that message. Such route rumors are therefore neither
-   * stored nor forwarded. A rumor with extension fields cannot come from a reference node.
+   * Nodes of that dialect reuse a route rumor's ID for their next message. A node that stored the route rumor could not
+   * detect that the message is missing, and a node of the course dialect would reject the message. Such route rumors
+   * are therefore neither stored nor forwarded. A rumor with extension fields cannot come from a reference node.
    */
   private receptionOf(rumor: Rumor, from: Peer): ReceiveResult | 'announced' {
     const isAnnounced =
@@ -145,8 +145,8 @@ export class RumorReceiver {
     if (isReplacement) strategy.onReplaced(rumor, from);
     else strategy.onNew(rumor, from);
     this.checkOwnName(rumor, from, false);
-    // A replacement does not advance the origin's next ID. Do not release buffered rumors, because they may not have
-    // been verified.
+    // A message that replaces a route rumor does not advance the origin's next ID. Leave the out-of-order rumors in the
+    // buffer, because their signatures may not have been verified.
     if (isReplacement) return;
     const { outbox } = this.parts.context;
     const isSpread = this.parts.rumors.spreadsOutOfOrder;
@@ -226,13 +226,15 @@ class NameConflictDetector {
 }
 
 /**
- * Maximum gap between two rumors from a previous run, in milliseconds. This is two default anti-entropy periods, which
- * is enough to repair packet loss.
+ * Maximum gap between two received rumors that this node published before it restarted, in milliseconds. After a longer
+ * gap, a rumor with this node's name indicates a name conflict. Two default anti-entropy periods are enough to repair
+ * packet loss.
  */
 const MAX_RECOVERY_GAP_MS = 2_000;
 
 /**
- * Maximum time to receive all rumors from a previous run, in milliseconds. This is enough for roughly ten thousand
- * rumors at the default catch-up rate.
+ * Time that a restarted node allows for peers to return its earlier rumors, in milliseconds. After that, an unknown
+ * rumor with this node's name indicates a name conflict. The time is enough for roughly ten thousand rumors at the
+ * default `catchUpRate`.
  */
 const MAX_RECOVERY_TIME_MS = 30_000;

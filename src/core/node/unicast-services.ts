@@ -87,7 +87,7 @@ export class UnicastServices {
   }
 
   receive(packet: UnicastPacket | SearchRequest, from: Peer): void {
-    this.routes.learnReturnRoute(packet.origin, from); // Learn the return route first, because the reply needs it.
+    this.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
     const reason = this.dispatch(packet, from);
     if (reason !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }

@@ -34,16 +34,16 @@ interface PeerBudget {
    */
   requests: number;
   /**
-   * The peer's first Status, if it is small. The missing rumors are sent once the peer has answered the address
-   * challenge.
+   * The peer's first Status, if it is small. Once the peer has proved its address, this node sends the rumors that were
+   * missing from this Status.
    *
-   * The original Status is needed because a peer that has lost its log may reuse an ID in the meantime. Its later
-   * Statuses would then hide that it is missing the old message with that ID.
+   * A later Status would not do. A peer that has lost its log may reuse an ID in the meantime, which would hide that it
+   * is missing the old message with that ID.
    */
   status: Status | undefined;
   /** The last rumors sent to the peer. Several are stored because more may be sent before the first is acknowledged. */
   readonly rumors: Rumor[];
-  /** The number that the peer must echo, or 0 if none has been chosen yet. */
+  /** The random number that the peer must echo to prove its address, or 0 if none has been chosen yet. */
   challenge: number;
   /** Time at which the last challenge was sent, in milliseconds, or -Infinity if none was sent. */
   challengedAt: number;

@@ -62,7 +62,10 @@ export class PeerTable {
     return index >= 0 && index < this.configured;
   }
 
-  /** Whether the list is a computed view from the host rather than an array. */
+  /**
+   * Whether the peer list is a read-only object that the host provides, such as a view of the topology graph, rather
+   * than an array.
+   */
   protected get isView(): boolean {
     return !isArray(this.list);
   }
@@ -161,7 +164,10 @@ export class PeerStates {
     if (this.rowByPeer === undefined) this.cells.splice(2 * index, 0, state[0] ?? 0, state[1] ?? 0);
   }
 
-  /** Removes a peer's row and returns its state for use with `insert`. In sparse mode, the state is discarded. */
+  /**
+   * Removes a peer's row and returns its state for use with `insert`. If rows are allocated on first contact (sparse
+   * mode), the state is discarded.
+   */
   remove(peer: Peer, index: number): readonly number[] {
     if (this.rowByPeer === undefined) return this.cells.splice(2 * index, 2);
     this.rowByPeer.delete(peer);

@@ -141,12 +141,12 @@ export class Peers extends PeerTable {
     return heardAt === undefined || heardAt <= since;
   }
 
-  /** Returns whether a known peer has returned after a long silence and `markSynced` has not been called since. */
+  /** Returns whether a peer has come back after a long silence and its version vector has not been compared since. */
   hasReturned(peer: Peer): boolean {
     return (this.flagsOf(peer) & RETURNED) !== 0;
   }
 
-  /** Clears the flags that mark a peer as new or returned. */
+  /** Records that the peer's version vector has been compared with this node's, so that `needsSync` returns false. */
   markSynced(peer: Peer): void {
     this.setFlags(peer, this.flagsOf(peer) & ~(NEW | RETURNED));
   }
@@ -407,8 +407,8 @@ const MAX_SILENT_DRAWS = 16;
 const MAX_UNBIASED_PEERS = 64;
 
 /**
- * Maximum length of a host-provided peer list for which state is allocated for every peer up front. In longer lists,
- * most peers never send a packet.
+ * Maximum number of peers for which `PeerStates` preallocates a row for each peer, if the host provides the peer list
+ * as a read-only view. In a larger view, most peers never send a packet, so rows are allocated on first contact.
  */
 const MAX_DENSE_PEERS = 64;
 

@@ -46,8 +46,8 @@ export interface Match {
 }
 
 /**
- * Why a search ended. `found` means that there are enough full matches. `exhausted` means that the last round timed out
- * with too few full matches.
+ * Why a search ended. `found` means that it located all chunks of enough files. `exhausted` means that it timed out
+ * after its last request without doing so.
  */
 export type SearchEndReason = 'found' | 'exhausted' | 'canceled';
 
@@ -91,7 +91,10 @@ export type NodeEvent =
     }
   /** A search found a file at a node, or found that the node's chunks of the file have changed. */
   | { readonly kind: 'found'; readonly match: Match }
-  /** A search reached the required number of full matches. This event is emitted at most once per search. */
+  /**
+   * A search reached `searchMatchThreshold` full matches (files whose chunks have all been located). This event is
+   * emitted at most once per search.
+   */
   | { readonly kind: 'search-finished'; readonly search: number }
   /** A search ended and sends no more requests. */
   | { readonly kind: 'search-ended'; readonly search: number; readonly reason: SearchEndReason }

@@ -48,11 +48,17 @@ export interface Want {
 
 /** The set of origins that a Status covers. The receiver does not compare origins outside the scope. */
 export type StatusScope =
-  /** All origins. The sender has no rumors of any origin that is not listed. */
+  /**
+   * The Status is a complete version vector. If an origin does not appear in it, the sender has no rumors from that
+   * origin.
+   */
   | { readonly kind: 'all' }
   /** The origins with `after < name <= upTo` in UTF-16 code unit order. Used to split a large version vector. */
   | { readonly kind: 'range'; readonly after: string; readonly upTo: string | undefined }
-  /** Only the listed origins, for example the origins that changed since the last Status. */
+  /**
+   * The Status is a partial version vector. It describes only the origins in its `want` array, for example those that
+   * changed recently, and says nothing about other origins.
+   */
   | { readonly kind: 'listed' };
 
 /**
@@ -80,19 +86,25 @@ export interface Status {
   readonly scope: StatusScope;
   /** The `Capability` bits that the sender announces, or 0 if the sender supports no extensions. */
   readonly capabilities: number;
-  /** Field 2, which only the reference dialect sets. A non-empty value acknowledges a route rumor of that origin. */
+  /**
+   * Protobuf field 2, which only nodes of the reference dialect set. A non-empty value names an origin and acknowledges
+   * that origin's route rumor.
+   */
   readonly route: string | undefined;
   /** A number for address validation. The receiver proves its address by echoing the number in `response`. */
   readonly challenge: number | undefined;
   /** The echo of a received `challenge`, or undefined if this Status does not answer a challenge. */
   readonly response: number | undefined;
-  /** A summary of the sender's version vector. Sent only to peers that announced `Capability.bundles`. */
+  /**
+   * Hashes of the sender's version vector, sent instead of the entries if the vector is large. Sent only to peers that
+   * announced `Capability.bundles`.
+   */
   readonly fingerprints: Fingerprints | undefined;
 }
 
 /**
  * An entry of the `tree` strategy's control packet. It reports which rumors of one origin the sender has, and whether
- * the sender subscribes to that origin at the receiver.
+ * the sender wants the receiver to forward new ones.
  */
 export interface TreeEntry {
   readonly origin: string;

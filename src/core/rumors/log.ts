@@ -205,15 +205,17 @@ export interface DurableLog {
   /** Whether so many writes are waiting for disk space that the node must drop all new messages. */
   readonly isBacklogFull?: boolean | undefined;
   /**
-   * Persists an entry at the next position. A route rumor of this node, which has an empty payload, takes no position
-   * and only records that its ID has been used.
+   * Writes an entry to storage at the next log position.
+   *
+   * This node's own route rumors (entries with empty text) are an exception. They get no log position, and are written
+   * only so that their IDs are not reused after a restart.
    *
    * @param raw The rumor's original encoding (`Rumor.raw`), if any.
    */
   append(entry: LogEntry, raw: Uint8Array | undefined): void;
   /**
-   * Calls `callback` once all entries appended so far are persisted. Callbacks run in order, as a step of the node. No
-   * callback runs after a write has failed.
+   * Calls `callback` once all entries appended so far are persisted. The host runs callbacks in order, like any other
+   * input to the node. No callback runs after a write has failed.
    */
   whenPersisted(callback: () => void): void;
   /**
@@ -222,8 +224,8 @@ export interface DurableLog {
    */
   onConflict(): void;
   /**
-   * Persists the range of an origin's route rumor IDs that were never received but are implied by a signature (see
-   * `Origin.impliedRange`).
+   * Persists a range of IDs that a signed rumor skipped. These IDs are known to belong to route rumors, although this
+   * node never received them (see `Origin.impliedRange`).
    */
   persistImpliedRange(origin: string, range: IdRange): void;
 }
@@ -323,12 +325,13 @@ export interface RestoredOrigin {
   /** The public key that is bound to the origin's name, if any. */
   readonly key?: Uint8Array | undefined;
   /**
-   * The expected hash of the origin's next rumor, which its last message contains. It is stored separately in case that
-   * message has been evicted.
+   * The hash that the origin's next rumor must have, according to the origin's last message. The hash is stored
+   * separately in case that message has been evicted.
    */
   readonly nextHash?: Uint8Array | undefined;
   /**
-   * The range of route rumor IDs that were never received but are implied by a signature. See `Origin.impliedRange`.
+   * IDs that a signed rumor skipped. They are known to belong to route rumors, although this node never received them
+   * (see `Origin.impliedRange`).
    */
   readonly impliedRange?: IdRange | undefined;
 }

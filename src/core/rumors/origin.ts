@@ -24,7 +24,10 @@ export class Origin {
   nextId = 1;
   /** The lowest ID that can still be sent to peers. Earlier messages have been evicted. */
   firstRetainedId = 1;
-  /** ID of the most recent version vector comparison in which the peer's Status listed this origin. */
+  /**
+   * ID of the last `VectorComparison` that found this origin in a peer's Status. It shows whether `reportedNextId` is
+   * current.
+   */
   comparisonId = 0;
   /** The next ID that the peer reported for this origin in the comparison identified by `comparisonId`. */
   reportedNextId = 0;
@@ -47,9 +50,9 @@ export class Origin {
    */
   lostRange: IdRange | undefined = undefined;
   /**
-   * Whether this node sends empty route rumors as placeholders for its own lost messages. This starts once the node has
-   * published messages with higher IDs. Without placeholders, a peer that is also missing a lost message could never
-   * accept the later ones.
+   * Whether this node sends empty rumors in place of its own messages that were lost from the log. This starts once the
+   * node has published messages with higher IDs. Peers accept rumors in ID order, so a peer that is missing a lost
+   * message could otherwise never accept the later ones.
    */
   sendsPlaceholders = false;
   private rumors: Rumor[] = [];
@@ -86,7 +89,8 @@ export class Origin {
   }
 
   /**
-   * The next ID, ignoring trailing route rumors. Reference nodes report this value because they reuse route rumor IDs.
+   * The ID after the origin's last rumor with a payload. Nodes of the reference dialect report this value as the next
+   * ID, because they reuse the IDs of route rumors.
    */
   get nextMessageId(): number {
     return (this.lastMessageInMemory?.id ?? this.restored?.lastId ?? 0) + 1;
@@ -129,7 +133,10 @@ export class Origin {
     this.nextId = next.id + 1;
   }
 
-  /** Advances `nextId` and treats the skipped IDs as route rumors, for example because a signature implies them. */
+  /**
+   * Advances `nextId` and treats the skipped IDs as route rumors, for example because a signed rumor states that they
+   * had no payload.
+   */
   skipRouteRumors(nextId: number): void {
     this.nextId = Math.max(this.nextId, nextId);
   }
@@ -170,8 +177,8 @@ export class Origin {
   }
 
   /**
-   * Returns the first ID in the range that has no message, or at least `to` if there is none. Implied route rumors are
-   * skipped because they never had a payload.
+   * Returns the first ID in the range whose message may have been lost, or at least `to` if there is none. IDs in
+   * `impliedRange` are skipped, because a signature has shown that they never had a payload.
    */
   private firstLost(from: number, to: number): number {
     const { impliedRange } = this;
@@ -193,8 +200,8 @@ export class Origin {
     if (found.text !== '') this.replace(found);
     const { from, to } = this.lostRange as IdRange;
     if (found.id === from) this.markLost(from + 1, to);
-    // Mark the IDs as lost again. The route rumors from the peer may only be the placeholders that this node sent for
-    // its lost messages.
+    // Keep treating these IDs as lost. This node sent empty rumors in place of its lost messages, and the peer may only
+    // have returned those.
     if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRetainedId, to);
     return found.text !== '';
   }
@@ -207,8 +214,8 @@ export class Origin {
   }
 
   /**
-   * Returns the rumor whose signature may authenticate a route rumor that is stored without one. This is the next
-   * stored rumor, provided that its original encoding is available.
+   * Returns the later rumor whose signature may authenticate a route rumor, which is stored without its own signature.
+   * This is the origin's next stored rumor, provided that its original encoding is available.
    */
   findCoveringRumor({ id, text, raw }: Rumor): Rumor | undefined {
     if (text !== '' || raw !== undefined) return undefined;

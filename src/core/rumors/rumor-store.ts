@@ -40,7 +40,9 @@ export class RumorStore {
   private lastFound: Origin | undefined = undefined;
   /** A counter that increases whenever the version vector changes. */
   version = 0;
-  /** The first origin whose rumors could not be sent to a peer because its `impliedRange` is too long. */
+  /**
+   * The first origin whose rumors could not be sent to a peer that does not verify signatures. See `WithheldOrigin`.
+   */
   withheld: WithheldOrigin | undefined = undefined;
   /** Which origins may have lost messages, or undefined if no messages are lost. */
   losses: DataLossScope | undefined = undefined;
@@ -239,7 +241,10 @@ export class RumorStore {
     return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id) : undefined;
   }
 
-  /** Extends the origin's `impliedRange` so that it ends at `to`, and persists the new range. */
+  /**
+   * Records that a signed rumor skipped an origin's IDs up to `to` (exclusive). Extends `Origin.impliedRange` and
+   * persists it.
+   */
   extendImpliedRange(origin: Origin, to: number): void {
     origin.impliedRange = { from: Math.min(origin.impliedRange?.from ?? origin.nextId, origin.nextId), to };
     this.messageLog?.durable?.persistImpliedRange(origin.name, origin.impliedRange);
@@ -306,8 +311,8 @@ export class RumorStore {
     if (origin.isLost(rumor)) {
       if (!origin.recover(rumor)) return 'known';
       this.record(rumor, from);
-      // Peers can have placeholder route rumors only for this node's own lost messages, so only those must be sent
-      // again.
+      // A node sends empty rumors in place of its own lost messages, but never for other origins. Only its own
+      // recovered messages must therefore be sent to the peers again.
       return origin.name === this.context.name ? 'recovered' : 'known';
     }
     if (rumor.text === '') return 'known';
@@ -402,15 +407,18 @@ export type ReceiveResult = 'new' | 'replaced' | 'known' | 'recovered' | 'buffer
 const MAX_REPAIR_ORIGINS = 64;
 
 /**
- * Probability that a request for lost messages includes the IDs for which this node already sends placeholders. The
- * probability is low because each peer may reply with a full window of rumors that this node already has.
+ * Probability that a node requests its own lost messages again after it has started to send empty rumors in their
+ * place. The probability is low because each peer may reply with many rumors that the node already has.
  */
 const PLACEHOLDER_REPAIR_PROBABILITY = 1 / 16;
 
 /** Maximum number of origins for which lookups use a linear search instead of a map. */
 const MAX_LINEAR_SEARCH_ORIGINS = 4;
 
-/** Number of log entries that count as recent. This is about as many as a node accepts within a few round trips. */
+/**
+ * Number of entries at the end of the log that `recentEntry` and `recentOrigins` search. A node accepts about this many
+ * within a few round trips.
+ */
 const RECENT_ENTRIES = 64;
 
 function countByPeer(origins: readonly Origin[]): Map<Peer, number> {

@@ -34,8 +34,8 @@ export class RumorVerifier {
   /** The rumors received in the current event-loop iteration, by origin. */
   private arrivals = new Map<string, Arrival[]>();
   /**
-   * Number of further route rumors that may be inferred from signatures and then sent to peers individually. See
-   * `LIMITS.impliedRouteRumors`.
+   * Number of route rumors that this node may still reconstruct for peers that do not verify signatures. A signed rumor
+   * can skip IDs, but such peers need one route rumor for each skipped ID. See `LIMITS.impliedRouteRumors`.
    */
   private impliedIdBudget: number = LIMITS.impliedRouteRumors;
 
@@ -135,8 +135,8 @@ export class RumorVerifier {
     const signed = lastSigned(series);
     if (signature === undefined) {
       const nextHash = this.chains.isInSeries(rumor, signed?.rumor) ? signatures.nextHash(last) : undefined;
-      // Only a rumor that contains the hash of its successor is guaranteed to have an original encoding that can be
-      // hashed.
+      // Only rumors that embed the hash of their successor are guaranteed to keep their original bytes, which are
+      // needed to compute the rumor's own hash.
       const isLink = signatures.nextHash(rumor) !== undefined;
       return isLink && nextHash !== undefined && bytesEqual(nextHash, signatures.hash(rumor));
     }
@@ -243,7 +243,10 @@ export class RumorVerifier {
   }
 }
 
-/** Amount that is added to `impliedIdBudget` for each verified rumor. */
+/**
+ * Number of skipped IDs that each verified rumor adds to the allowance in `RumorVerifier.impliedIdBudget`. Eight route
+ * rumors are about as large as one signed rumor.
+ */
 const IDS_PER_RUMOR = 8;
 
 function lastOf(series: readonly Arrival[]): Arrival {

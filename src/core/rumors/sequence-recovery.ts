@@ -27,8 +27,8 @@ interface RecoveryStart {
   /** Whether the node has peers and must therefore wait for a Status. */
   readonly mustWait: boolean;
   /**
-   * The value of `RestoredState.nextOwnId`. If the log ends below this ID, the node waits longer, because peers may
-   * still have the missing messages.
+   * This node's next unused ID, as recorded outside the log (`RestoredState.nextOwnId`). If the log ends below this ID,
+   * the node waits longer at startup, because peers may still have the missing messages.
    */
   readonly nextOwnId: number;
   /** Whether the newest messages may be missing from the log. If true, the node waits longer. */
@@ -47,19 +47,25 @@ export class SequenceRecovery implements Timer {
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
   private claimedNextId: number;
   /**
-   * The first ID that was assigned before peers confirmed that it is unused, or 0 if there is none. An earlier run may
-   * have used any ID from this value through `unconfirmedTo`.
+   * The first ID that this node assigned while it was still unknown which IDs it had used before restarting, or 0 if
+   * there is none. Any ID from this value through `unconfirmedTo` may therefore be a duplicate.
    */
   private unconfirmedFrom = 0;
   private unconfirmedTo = 0;
-  /** End of the confirmation period, in monotonic milliseconds. Undefined until the first Status arrives. */
+  /**
+   * Time until which peers may still report IDs that this node used before restarting, in monotonic milliseconds.
+   * Undefined until the first Status arrives.
+   */
   private unconfirmedUntil: number | undefined = undefined;
   private isConfirmed = false;
-  /** The unconfirmed IDs under which peers have a different message. */
+  /**
+   * IDs that this node assigned after restarting, but under which peers already have a different message. The new
+   * messages must be republished under fresh IDs.
+   */
   private conflictingIds: Set<number> | 'all' | undefined = undefined;
   /**
-   * IDs of rumors from an earlier run that arrived after this run had started to publish. These IDs may lie among the
-   * unconfirmed IDs, but the rumors must not be republished.
+   * IDs of rumors that this node published before it restarted, and that peers returned after it had begun to publish
+   * again. When ID conflicts force the node to republish its new messages, these old rumors are skipped.
    */
   private earlierIds: Set<number> | undefined = undefined;
   /** Latest time at which conflicting messages are republished, in monotonic milliseconds. */
@@ -105,7 +111,10 @@ export class SequenceRecovery implements Timer {
     this.unconfirmedTo = id;
   }
 
-  /** Handles a peer's version vector. Only a trusted peer can confirm this node's IDs. */
+  /**
+   * Handles a peer's version vector, which shows the IDs that this node used before restarting. Only a trusted peer can
+   * confirm that the newly assigned IDs were unused.
+   */
   onStatus(status: Status, isTrusted: boolean): void {
     const { name, now } = this.context;
     this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.context.settings.idRecoveryTimeout;
@@ -139,10 +148,10 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * Makes the assigned IDs final, unless a conflict is still unresolved.
+   * Makes the newly assigned IDs final, unless an ID conflict is still unresolved.
    *
-   * If a trusted peer has no rumors from this node, the IDs become final immediately. A peer that has some rumors may
-   * still be missing the newest ones, so in that case the IDs become final only after the confirmation period.
+   * This happens immediately if a trusted peer has no rumors from this node. A peer that has some rumors may still be
+   * missing the newest ones, so in that case the node first waits until `unconfirmedUntil`.
    */
   private confirm(): void {
     if (this.conflictingIds !== undefined) return;
@@ -165,7 +174,10 @@ export class SequenceRecovery implements Timer {
     return this.rumors.find(this.context.name)?.nextId ?? 1;
   }
 
-  /** Extends the wait for rumors from an earlier incarnation, up to a limit. */
+  /**
+   * Extends the startup wait, up to a limit, because peers are still returning rumors that this node published before
+   * it restarted.
+   */
   private extendWait(): void {
     const { idRecoveryTimeout } = this.context.settings;
     this.context.timers.arm(
@@ -175,8 +187,8 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * Schedules republishing after a delay that collects further conflicts. The total delay is limited because a peer may
-   * report rumors that it never sends.
+   * Schedules the republishing of messages whose IDs were already in use. Each new conflict postpones it, so that all
+   * conflicts are handled together. The total delay is limited, because a peer may report rumors that it never sends.
    */
   private reissueSoon(): void {
     const { now, timers } = this.context;
@@ -203,7 +215,7 @@ export class SequenceRecovery implements Timer {
 }
 
 /**
- * Multiple of `idRecoveryTimeout` that limits the wait for rumors from an earlier run. The confirmation period has the
- * same length.
+ * Maximum time that a restarted node waits for peers to return its earlier rumors, as a multiple of
+ * `idRecoveryTimeout`. Peers get the same amount of time to report ID conflicts.
  */
 const MAX_TIMEOUT_FACTOR = 25;

@@ -41,8 +41,8 @@ export interface SignatureScheme {
   /** Returns a copy of the rumor that is signed with this node's key. */
   sign(rumor: Rumor, signature: RumorSignature): Rumor;
   /**
-   * Encodes a rumor that belongs to a series (consecutive messages that share one signature). The encoding contains
-   * placeholders that `completeSeries` fills in. `signature` is set only for the first rumor of the series.
+   * Encodes one of several consecutive messages that will share a signature. The encoding contains placeholders for the
+   * hashes and the signature, which `completeSeries` fills in. `signature` is set only for the first message.
    */
   prepare(rumor: Rumor, signature: RumorSignature | undefined): Rumor;
   /**
@@ -67,9 +67,9 @@ export interface SigningOptions {
   /** The public keys of all accepted origins, by name. If omitted, each name is bound to the first key seen with it. */
   readonly keys?: ReadonlyMap<string, Uint8Array> | undefined;
   /**
-   * Whether this node is guaranteed to have every rumor that was ever signed with its key, now and in the future. If
-   * not, the node signs each message individually. It could reuse an ID by accident, and a peer that has the older
-   * message with that ID could not verify later messages that depend on the same signature.
+   * Whether this node is guaranteed to have every rumor that was ever signed with its key, now and in the future. Only
+   * then may several messages share a signature. A node without this guarantee could reuse an ID by accident. A peer
+   * that has the older message with that ID could then not verify the other messages that share the signature.
    */
   readonly isHistoryKnown?: boolean | undefined;
 }
@@ -108,7 +108,7 @@ export class RumorSigner {
     for (const origin of origins.origins) this.chains.resume(origin);
     const own = origins.find(name);
     const last = own?.get(own.nextId - 1);
-    // Only the ID of a trailing route rumor is persisted, so the rumor must be signed again.
+    // If this node's last rumor before the restart was a route rumor, only its ID was persisted. Sign the rumor again.
     if (last?.text === '') own?.append(this.sign(last));
   }
 
@@ -151,7 +151,10 @@ interface Chain {
   readonly key: Uint8Array;
   /** The run ID of the last signed rumor. */
   runId: number;
-  /** ID of the origin's last message, as stated by its most recent rumor, or 0 if there is none. */
+  /**
+   * ID of the origin's last rumor with a payload, or 0 if there is none. If the newest rumor is a route rumor, this is
+   * its `previousId`.
+   */
   lastId: number;
   /** Hash of the last signed message. The field holds the message itself until the hash is first needed. */
   signed: Uint8Array | Rumor;
@@ -229,8 +232,7 @@ export class SignatureChains {
   }
 
   /**
-   * Associates a public key with an origin and starts the origin's hash chain. Does nothing if the origin already has
-   * one.
+   * Records an origin's public key and starts tracking its hash chain. Does nothing if a key has already been recorded.
    */
   bind(name: string, key: Uint8Array, runId: number): void {
     if (!this.chains.has(name))

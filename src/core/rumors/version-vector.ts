@@ -42,8 +42,8 @@ export class LocalVersionVector {
   }
 
   /**
-   * Returns whether a Status shares its entry array with the current full vector. This fast check mainly succeeds in
-   * emulated networks.
+   * Returns whether a Status is known to equal the current version vector because it uses the very same array of
+   * entries. This fast check mainly succeeds in emulated networks, where nodes share objects.
    */
   isFullVector({ want, scope }: Status): boolean {
     return want === this.fullStatus?.want && scope === ALL_ORIGINS && this.fullVersion === this.rumors.version;
@@ -99,8 +99,9 @@ export class LocalVersionVector {
   }
 
   /**
-   * Returns a Status for a reference node. Trailing route rumors are excluded because reference nodes reuse their IDs.
-   * The Status lists the origins in `first`, followed by as many others as fit.
+   * Returns a Status for a peer that uses the reference dialect. Such peers reuse the IDs of route rumors, so route
+   * rumors after an origin's last message are not counted. The Status lists the origins in `first`, followed by as many
+   * others as fit.
    */
   private forReference(first: readonly Origin[], bytes: number): Status {
     return this.fillStatus(first, bytes, ALL_ORIGINS, (origin) => {

@@ -51,7 +51,8 @@ export class SearchRequestHandler {
 
   private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
     const { hopLimit, maxSearchReplyBytes } = this.settings;
-    // Use only half of the peer's byte budget, because the reply also contains the names of both nodes.
+    // The amplification limit may cap the reply size. Use only half of the allowance for results, because the reply
+    // also contains the names of both nodes.
     const bytes = Math.min(maxSearchReplyBytes, this.peers.sendBudgetFor(from) / 2);
     let count = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
@@ -166,9 +167,9 @@ function contains(name: string, keyword: string): boolean {
 }
 
 /**
- * Forwards search requests to neighbors and splits the search budget among them. Unvalidated peers are skipped if they
- * have nearly reached their amplification limit. Otherwise, an attacker could waste the budget by spoofing many such
- * peers.
+ * Forwards search requests and divides the search budget (the number of nodes to reach) among the neighbors.
+ * Unvalidated peers that have nearly reached their amplification limit are skipped. Otherwise, an attacker could waste
+ * the search budget by spoofing many such peers.
  */
 export class SearchFlooder {
   private random: Random | undefined = undefined;

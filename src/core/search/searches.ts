@@ -16,7 +16,10 @@ import type { Timer } from '../protocol/timers.js';
 import { utf8Length } from '../protocol/utf8.js';
 import { matchesSearch, type SearchFlooder } from './search-requests.js';
 
-/** Runs this node's searches by sending rounds of requests and collecting the replies. */
+/**
+ * Runs the searches that this node starts. It sends each request, repeats it with a larger budget if necessary, and
+ * collects the replies.
+ */
 export class SearchManager implements Timer {
   deadline = 0;
   isArmed = false;
@@ -33,9 +36,9 @@ export class SearchManager implements Timer {
   ) {}
 
   /**
-   * Starts a search and sends its first round.
+   * Starts a search and sends its first request.
    *
-   * @param budget The budget of a single-round search, or 0 to expand the search automatically.
+   * @param budget Number of nodes to query with a single request, or 0 to repeat the request with a growing budget.
    * @throws PeersterError with code INVALID_REQUEST or TOO_MANY_SEARCHES.
    */
   start(keywords: readonly string[], budget: number): Search {
@@ -103,8 +106,8 @@ export class SearchManager implements Timer {
   }
 
   /**
-   * Sends the next round of a search. The last round waits for `searchTimeout`, because its replies travel the
-   * farthest.
+   * Sends a search's next request and doubles the budget for the one after it. After the last request, the search waits
+   * for `searchTimeout`, because those replies travel the farthest.
    */
   private sendRound(search: Search): void {
     const { searchInterval, maxSearchBudget, searchTimeout } = this.settings;
@@ -138,7 +141,10 @@ export class SearchManager implements Timer {
     return running.length > 0 ? running : (matching.length > 0 ? matching : notCanceled).slice(-1);
   }
 
-  /** Emits `search-finished` the first time a search has enough full matches, even if the search has already ended. */
+  /**
+   * Emits `search-finished` the first time that a search reaches `searchMatchThreshold`, even if the search has already
+   * ended.
+   */
   private checkFinished(search: Search): void {
     if (search.isFinished || search.fullMatchCount < this.settings.searchMatchThreshold) return;
     search.isFinished = true;
@@ -205,13 +211,21 @@ function checkQuery(keywords: readonly string[], budget: number): void {
 export class Search {
   /** Why the search ended, or undefined while the search is running. */
   endReason: SearchEndReason | undefined = undefined;
-  /** Whether the search has reached the required number of full matches, possibly after it ended. */
+  /**
+   * Whether the search has found enough complete files (`searchMatchThreshold`). Late replies can make this true after
+   * the search has ended.
+   */
   isFinished = false;
-  /** The budget of the next round, or 0 if the last round has been sent. */
+  /** Number of nodes that the next request will query, or 0 if the last request has been sent. */
   nextBudget: number;
-  /** Time of the next round or of the final timeout, in monotonic milliseconds. */
+  /**
+   * Time at which the search sends its next request or, after the last request, times out, in monotonic milliseconds.
+   */
   dueAt = Number.POSITIVE_INFINITY;
-  /** The matches in order of arrival. A file at a node appears again whenever its chunk map changes. */
+  /**
+   * The search results in order of arrival. Each result describes one file at one node. If that node later reports
+   * different chunks, a new result is appended and the old one is kept.
+   */
   readonly matches: Match[] = [];
   private readonly newest = new Map<string, Match>();
   private readonly fullMatchCounter = new FullMatchCounter();
@@ -222,7 +236,7 @@ export class Search {
     /** ID of the search. IDs start at 1 and are unique until the node restarts. */
     readonly id: number,
     readonly keywords: readonly string[],
-    /** The fixed budget, or undefined if the search expands automatically. */
+    /** Number of nodes to query, as specified by the user, or undefined if the search widens automatically. */
     readonly budget: number | undefined,
     firstBudget: number,
   ) {

@@ -25,8 +25,9 @@ interface RoutingEntry {
   /** The neighbor that delivered the newest rumor, or undefined if there is no route. */
   nextHop: Peer | undefined;
   /**
-   * The route's sequence number, or 0 if there is no route. The value is twice the rumor ID. It is 1 less for a
-   * reference node's route rumor, whose ID will be reused by the next message.
+   * The route's sequence number, or 0 if there is no route. It is normally twice the ID of the rumor that established
+   * the route. For a route rumor in the reference dialect, it is 1 less, so that the next message, which reuses the ID,
+   * counts as newer.
    */
   freshness: number;
 }
@@ -43,7 +44,7 @@ interface NeighborSet {
 export interface Route {
   readonly destination: string;
   readonly nextHop: Peer;
-  /** ID of the rumor that established the route, or 0 for a return route. */
+  /** ID of the rumor that established the route, or 0 if the route was learned from another kind of packet. */
   readonly id: number;
 }
 
@@ -51,7 +52,10 @@ export interface Route {
 export class RoutingTable {
   private returnRoutes: ReturnRoutes | undefined = undefined;
 
-  /** @param returnRouteTimeoutMs Idle time after which a return route may move to another neighbor, in milliseconds. */
+  /**
+   * @param returnRouteTimeoutMs Idle time after which a route that was learned from packets other than rumors may move
+   *   to another neighbor, in milliseconds.
+   */
   constructor(
     private readonly context: Context,
     private readonly entries: RoutingEntries,
@@ -69,14 +73,18 @@ export class RoutingTable {
   }
 
   /**
-   * Updates the route from a reference node's route rumor, whose ID will be reused by the next message. The route
-   * counts as newer than the previous ID but older than that message. Rumors beyond the next expected ID are ignored.
+   * Updates the route from a route rumor in the reference dialect, in which the next message reuses the rumor's ID. The
+   * route counts as newer than the previous ID but older than that message. Rumors beyond the next expected ID are
+   * ignored.
    */
   learnAnnounced(entry: RoutingEntry, rumor: Rumor, from: Peer): void {
     if (rumor.id <= entry.nextId) this.put(entry, rumor, from, 2 * rumor.id - 1);
   }
 
-  /** Learns a return route from a packet other than a rumor, unless a rumor has already established a route. */
+  /**
+   * Records that `origin` can be reached through the peer that delivered its packet, so that replies can be routed
+   * back. Does nothing if a rumor has already established a route.
+   */
   learnReturnRoute(origin: string, from: Peer): void {
     if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
     this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.returnRouteTimeoutMs);
@@ -97,7 +105,10 @@ export class RoutingTable {
     return names.map((name) => (this.nextHop(name) === undefined ? (findEquivalentName(name, known()) ?? name) : name));
   }
 
-  /** Returns the routes learned from rumors, followed by the return routes, each in order of first appearance. */
+  /**
+   * Returns the routes learned from rumors, followed by those learned from other packets. Each group is in order of
+   * first appearance.
+   */
   list(): readonly Route[] {
     const routes: Route[] = [];
     for (const { name, nextHop, freshness } of this.entries.origins)
