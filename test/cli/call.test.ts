@@ -52,20 +52,20 @@ describe('readRequest', () => {
     ['SendMessage', '[]', 'invalid value []: must be a JSON object (SendMessageRequest)'],
     ['SendMessage', 'hello', 'invalid JSON for SendMessageRequest: '],
     ['SendMessage', '', 'invalid JSON for SendMessageRequest: '],
-  ])('call rejects the %s request %s with an error that explains the problem', (method, json, message) => {
+  ])('peerster call rejects the %s request %s with an error that explains the problem', (method, json, message) => {
     expect(() => read(method, json)).toThrow(message);
   });
 
-  test('call accepts both JSON and proto field names in a request, and treats null as unset', () => {
+  test('peerster call accepts both JSON and proto field names in a request, and treats null as unset', () => {
     expect(read('SendMessage', '{"requestId": "r", "text": null}')).toMatchObject({ requestId: 'r', text: '' });
     expect(read('SendMessage', '{"request_id": "r"}')).toMatchObject({ requestId: 'r' });
   });
 
-  test('call parses a quoted 64-bit integer without losing precision', () => {
+  test('peerster call parses a quoted 64-bit integer without losing precision', () => {
     expect(read('SearchFiles', '{"budget": "18446744073709551615"}')).toMatchObject({ budget: 2n ** 64n - 1n });
   });
 
-  test('call parses a duration from a string such as "-0.5s"', () => {
+  test('peerster call parses a duration from a string such as "-0.5s"', () => {
     expect(read('WatchRumors', '{"progressInterval": "-0.5s"}')).toMatchObject({
       progressInterval: { seconds: 0n, nanos: -500_000_000 },
     });

@@ -64,7 +64,7 @@ describe('parseFlags', () => {
     expect(parse(argv).isEnabled('simple')).toBe(on);
   });
 
-  test('parseFlags treats an alias as the same flag and uses the last value', () => {
+  test('parseFlags treats a flag and its alias as one flag and uses the last value given', () => {
     expect(parse(['-Dest=a', '-dest=b']).get('dest')).toBe('b');
   });
 
@@ -120,7 +120,7 @@ const readWithEnv = (env: Record<string, string>, ...argv: string[]) =>
 const read = (...argv: string[]) => readWithEnv({}, ...argv);
 
 describe('peerster node flags', () => {
-  test("node flags have the same defaults as the course's programs", () => {
+  test("the peerster node flags have the same defaults as the EPFL course's programs", () => {
     expect(read()).toMatchObject({
       gossipAddress: '127.0.0.1:5000',
       ui: { host: '127.0.0.1', port: 10_000, insecure: false },
@@ -146,7 +146,7 @@ describe('peerster node flags', () => {
     });
   });
 
-  test('-set overrides protocol settings, and the last value wins', () => {
+  test('the -set flag overrides protocol settings, and the last value wins', () => {
     expect(read('-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
       antiEntropy: 250,
       routeRumorInterval: 0,
@@ -171,7 +171,7 @@ describe('peerster node flags', () => {
     expect(read('-simple', '-strategy=simple').strategy).toBe('simple');
   });
 
-  test('-simple overrides PEERSTER_STRATEGY', () => {
+  test('the -simple flag overrides the PEERSTER_STRATEGY environment variable', () => {
     expect(readWithEnv({ PEERSTER_STRATEGY: 'tree' }).strategy).toBe('tree');
     expect(readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-simple').strategy).toBe('simple');
   });

@@ -83,7 +83,7 @@ describe('reading from standard input', () => {
   });
 });
 
-test('share rejects empty standard input', async () => {
+test('peerster share rejects empty standard input', async () => {
   await run(['network', 'create', '-', '--network', 'files'], Buffer.from(PAIR));
   expect(await run(['share', '-', '--as', 'film', '--network', 'files'])).toEqual({
     status: 1,

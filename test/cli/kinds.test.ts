@@ -178,20 +178,26 @@ const command =
 test.each<LinkFault>([
   ...FAULTS.map((fault) => ({ on: { links: 'all' }, fault }) as const),
   ...SELECTIONS.map((on) => ({ on, fault: { kind: 'linkFailure' } }) as const),
-])('the fault %j produces the same run from a network file, the API and the command line', async (linkFault) => {
-  const fromFile = await runOverApi(
-    formatBaseWith({ timeline: [...BASE.timeline, { at: ACTION_TIME_MS, action: { do: 'fault', fault: linkFault } }] }),
-  );
-  expect(fromFile).toMatchObject({ digest: expect.stringMatching(/^[0-9a-f]{64}$/), faults: [linkFault] });
-  expect(fromFile.digest).not.toBe(baselineDigest);
-  const overApi = (network: string) => server.networks.addFaults({ network, faults: [toFaultMessage('', linkFault)] });
-  expect(await runOverApi(NETWORK, overApi)).toEqual(fromFile);
-  const [[kind, value]] = Object.entries(writeFault(linkFault.fault)) as [[string, unknown]];
-  const on = writeSelector(linkFault.on);
-  expect(
-    await runOverApi(NETWORK, command('fault', kind, flow(value), ...(on === undefined ? [] : ['--on', flow(on)]))),
-  ).toEqual(fromFile);
-});
+])(
+  'the fault %j produces the same run whether it is specified in a network file, through the API or on the command line',
+  async (linkFault) => {
+    const fromFile = await runOverApi(
+      formatBaseWith({
+        timeline: [...BASE.timeline, { at: ACTION_TIME_MS, action: { do: 'fault', fault: linkFault } }],
+      }),
+    );
+    expect(fromFile).toMatchObject({ digest: expect.stringMatching(/^[0-9a-f]{64}$/), faults: [linkFault] });
+    expect(fromFile.digest).not.toBe(baselineDigest);
+    const overApi = (network: string) =>
+      server.networks.addFaults({ network, faults: [toFaultMessage('', linkFault)] });
+    expect(await runOverApi(NETWORK, overApi)).toEqual(fromFile);
+    const [[kind, value]] = Object.entries(writeFault(linkFault.fault)) as [[string, unknown]];
+    const on = writeSelector(linkFault.on);
+    expect(
+      await runOverApi(NETWORK, command('fault', kind, flow(value), ...(on === undefined ? [] : ['--on', flow(on)]))),
+    ).toEqual(fromFile);
+  },
+);
 
 /**
  * Functions that convert an action's field to its API representation, keyed by unit. Other units need no conversion.
@@ -237,7 +243,7 @@ function findValidAction(kind: keyof typeof ACTION_KINDS) {
 }
 
 test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
-  'the action %s produces the same run from a network file, the API and the command line',
+  'the action %s produces the same run whether it is specified in a network file, through the API or on the command line',
   async (kind) => {
     const action = findValidAction(kind);
     const timeline = [...BASE.timeline, { at: ACTION_TIME_MS, action }];
@@ -268,7 +274,7 @@ async function runOnCommandLine(
 }
 
 test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
-  'the assertion %s has the same result from a network file, the API and the command line',
+  'the assertion %s has the same result whether it is specified in a network file, through the API or on the command line',
   async (kind, { fields }) => {
     const assertion = { kind, ...generateValue(fields) } as Assertion;
     const text = formatBaseWith({ assertions: [assertion] });
@@ -313,7 +319,7 @@ const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unk
 ];
 
 test.each(NOTATIONS)(
-  'the fault "%s: %s" parses to the same value as its minimal API message',
+  'parsing the fault "%s: %s" gives the same result as an API message that omits the optional fields',
   (kind, text, value, numbers) => {
     expect(parseFault(kind, text)).toEqual({ kind, ...numbers });
     expect(readFaultKind({ $case: kind, value } as FaultMessage['kind'])).toEqual({ kind, ...numbers });

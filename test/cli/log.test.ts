@@ -75,7 +75,7 @@ describe('peerster log', () => {
     expect(status).toMatch(/is damaged at byte \d+, .*peerster log compact --skip-damaged/);
   });
 
-  test("log export prints messages in the API's JSON format, and metadata records with --metadata", async () => {
+  test("log export prints messages in the API's JSON format, and also prints metadata records if --metadata is set", async () => {
     const { out } = await run('export', data);
     const messages = out
       .trimEnd()

@@ -53,7 +53,7 @@ describe('peerster', () => {
   test.each([
     ['127.0.0.1:10001', 'did you mean "--address 127.0.0.1:10001"?'],
     ['extra', 'this command takes only options'],
-  ])('reports the unexpected argument %s with a hint', async (argument, hint) => {
+  ])('peerster reports the unexpected argument %s and prints a hint', async (argument, hint) => {
     const { status, io } = await run('status', argument);
     expect([status, io.stderr]).toEqual([
       2,
@@ -133,10 +133,13 @@ describe('peerster', () => {
       { PEERSTER_NETWORK_UP_NODES: '1' },
       'peerster network: invalid PEERSTER_NETWORK_UP_NODES value "1": must be an integer between 2 and 300\n',
     ],
-  ])('the command %j exits with status 2 and a one-line error for the invalid variable %j', async (argv, env, line) => {
-    const io = new FakeIo(env);
-    expect([await main(argv, io), io.stderr]).toEqual([2, line]);
-  });
+  ])(
+    'the command %j exits with status 2 and a one-line error for the invalid environment variable %j',
+    async (argv, env, line) => {
+      const io = new FakeIo(env);
+      expect([await main(argv, io), io.stderr]).toEqual([2, line]);
+    },
+  );
 
   test.each([
     ['the help of the parent command', ['network', '--help'], { PEERSTER_NETWORK_UP_NODES: 'x' }],
@@ -235,7 +238,7 @@ describe('peerster', () => {
     },
   );
 
-  test('call lists the methods of every service if no method is given', async () => {
+  test('peerster call lists the methods of every gRPC service if no method is given', async () => {
     const { status, io } = await run('call');
     expect(status).toBe(0);
     expect(io.stdout).toContain(

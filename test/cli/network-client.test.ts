@@ -46,7 +46,7 @@ function waitForOutput(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<vo
 const publish = (text: string, node: string) => run('send', '--address', server.address, '--node', node, text);
 
 describe('network server commands', () => {
-  test('create, list, get and delete manage the networks on a server', async () => {
+  test('the create, list, get and delete commands manage the networks on a server', async () => {
     expect(await outputOf('create', '--topology', 'ring', '--nodes', '4', '--seed', '7')).toBe(
       'net1: 4 nodes, 4 links, emulated, seed 7\n',
     );
@@ -83,7 +83,7 @@ describe('network server commands', () => {
     ]);
   });
 
-  test('call --network selects the network for both network and node methods', async () => {
+  test('peerster call --network selects the target network for both NetworkService and NodeService methods', async () => {
     for (const name of ['one', 'two'])
       await outputOf('create', '--topology', 'ring', '--nodes', '3', '--network', name);
     const call = (...argv: readonly string[]) => run('call', '--address', server.address, '--network', 'two', ...argv);
@@ -101,13 +101,13 @@ describe('network server commands', () => {
     expect(io.stdout).toMatch(/^net1: .*\nnet2: /);
   });
 
-  test('repeating send with the same --request-id publishes the message only once', async () => {
+  test('running peerster send twice with the same --request-id publishes the message only once', async () => {
     await outputOf('create', '--topology', 'line', '--nodes', '2');
     const send = () => run('send', 'hello', '--node', 'n1', '--request-id', 'once');
     for (const { stdout } of [await send(), await send()]) expect(stdout).toBe('published as rumor 1 from n1\n');
   });
 
-  test('create uploads the files that a network file references', async () => {
+  test('network create uploads the files that a network file references', async () => {
     const file = write(
       'from-edges.yaml',
       'topology: { file: edges.txt }\nworkload: { once: 0, messages: 1 }\nseed: 4\n',
@@ -132,7 +132,7 @@ describe('network server commands', () => {
     ]);
   });
 
-  test('fault and partition inject faults, and heal removes them', async () => {
+  test('the fault and partition commands inject faults, and the heal command removes them', async () => {
     await outputOf('create', '--topology', 'ring', '--nodes', '6');
     expect(await outputOf('fault', 'loss', '20%', '--id', 'lossy')).toBe('injected: lossy\n');
     await outputOf('fault', 'delay', '20-80ms', '--on', 'n1,n2', '--for', '5s');
@@ -151,7 +151,7 @@ describe('network server commands', () => {
     expect(await outputOf('heal')).toBe('no active faults to heal\n');
   });
 
-  test('explain and run-until report missing deliveries until crashed and paused nodes recover', async () => {
+  test('the explain and run-until commands report missing deliveries until crashed and paused nodes recover', async () => {
     await outputOf('create', '--topology', 'line', '--nodes', '4', '--seed', '1');
     expect(await outputOf('crash', 'n4')).toBe('crashed: n4\n');
     expect(await outputOf('pause', 'n3')).toBe('paused: n3\n');

@@ -44,7 +44,7 @@ describe('peerster network run --compare', () => {
     expect(io.stdout).toContain(' --runs 2 --engine emulated --compare tree,mongering\n');
   });
 
-  test('--compare shows the undelivered fraction if a strategy fails to deliver some messages', async () => {
+  test('--compare shows the fraction of undelivered messages if a strategy fails to deliver some of them', async () => {
     const mute = file('mute.ts', 'export default () => ({ onRumor() {} });\n');
     const { io } = await run(file('gaps.yaml', `${NETWORK}settings: { antiEntropy: 0 }`), '--compare', `tree,${mute}`);
     expect(io.stdout).toMatch(/^residue +0% \* +93.8%$/m); // Only the origin, 1 of 16 nodes, has the messages.
@@ -195,7 +195,7 @@ describe('peerster network run --compare', () => {
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });
 
-  test('notes about unused settings are based on the strategy that actually runs', async () => {
+  test('notes about unused settings refer to the strategy that actually runs', async () => {
     const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
     const { io } = await run(network, '--strategy', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual([

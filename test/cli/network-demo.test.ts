@@ -40,7 +40,7 @@ describe('plainDisplay', () => {
     return text.trimEnd().split('\n');
   }
 
-  test('prints one line when a rumor is published and another when it reaches all nodes', () => {
+  test('plainDisplay prints one line when a rumor is published and another when it reaches all nodes', () => {
     const lines = captureLines((note, display, at) => {
       display.explain('It begins.');
       for (const [node, ms] of [
@@ -60,7 +60,7 @@ describe('plainDisplay', () => {
     ]);
   });
 
-  test('prints a line when a rumor reaches every node on its side of a partition', () => {
+  test('plainDisplay prints a line when a rumor reaches every node on its side of a partition', () => {
     const lines = captureLines((note, display) => {
       display.setPartition([0, 0, 1, 1]);
       note(0, 'n1');
@@ -76,15 +76,18 @@ describe('plainDisplay', () => {
 });
 
 describe('example commands after the demo', () => {
-  test.each([2, 10, 300])("example commands use the nodes' addresses and fit in 80 columns with %i nodes", (count) => {
-    const program = '/home/ann/projects/systems/peerster/dist/peerster.cjs';
-    const lines = formatCommandHints(createNodes(count), '127.0.0.1:10100', program);
-    expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
-    expect(lines.length).toBeLessThanOrEqual(15);
-    expect(lines.join('\n')).toContain(`${program} \\\n     send --address 127.0.0.1:40001 "hello"`);
-  });
+  test.each([2, 10, 300])(
+    "the commands suggested after the demo use the nodes' addresses and fit in 80 columns with %i nodes",
+    (count) => {
+      const program = '/home/ann/projects/systems/peerster/dist/peerster.cjs';
+      const lines = formatCommandHints(createNodes(count), '127.0.0.1:10100', program);
+      expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
+      expect(lines.length).toBeLessThanOrEqual(15);
+      expect(lines.join('\n')).toContain(`${program} \\\n     send --address 127.0.0.1:40001 "hello"`);
+    },
+  );
 
-  test('example commands use the network API address if the nodes have no UIPorts', () => {
+  test('the commands suggested after the demo use the network API address if the nodes have no API ports of their own', () => {
     const nodes = createNodes(3).map((node) => ({ ...node, uiAddress: undefined }));
     const text = formatCommandHints(nodes, '127.0.0.1:10100', 'peerster').join('\n');
     expect(text).toContain('peerster send --address 127.0.0.1:10100 --node n1 "hello"');

@@ -101,7 +101,7 @@ export default (node) => {
     expect(out).not.toContain('caused the difference');
   });
 
-  test('network diff points out that two seeds generate different random topologies', async () => {
+  test('network diff points out when the seeds of the two runs generate different random topologies', async () => {
     const random = file('random.yaml', 'nodes: 12\ntopology: regular:4\nworkload: { from: n1, once: 0 }\n');
     const remark = /^The links also differ because a random topology/m;
     expect((await diff(random, '--seed', '1,2')).out).toMatch(remark);

@@ -60,7 +60,7 @@ async function expectRefusal(network: string, lab: string): Promise<void> {
   expect(readFileSync(join(lab, 'compose.yaml'), 'utf8')).toBe(before);
 }
 
-test('render treats different text on standard input as a different network', async () => {
+test('network render treats two different network files read from standard input as different networks', async () => {
   const lab = join(directory, 'piped');
   const renderText = (text: string) =>
     main(['network', 'render', 'podman', '-', '--output-dir', lab], new FakeIo({}, inputChunks(text)));
@@ -109,7 +109,7 @@ test('render accepts a network file whose node list does not exist yet', async (
   expect((await render('podman', attached, '--output-dir', join(directory, 'attached'))).status).toBe(0);
 });
 
-test('forward.sh keeps running while the cluster is unreachable and exits once the Service is deleted', async () => {
+test('the generated forward.sh script keeps running while the cluster is unreachable and exits once the Kubernetes Service is deleted', async () => {
   const lab = join(directory, 'forwarded');
   await render('kubernetes', file, '--output-dir', lab);
   // A fake kubectl that first fails to connect, then finds the Service, and finally finds nothing.

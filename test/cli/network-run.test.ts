@@ -49,7 +49,7 @@ describe('peerster network run', () => {
       /^only packets are counted because messages in simple mode have no IDs/m,
     ],
     ['links with 100% packet loss', 'topology: line\nlinks: {loss: 100%}', /^no messages were delivered$/m],
-  ])('network run explains why there is no coverage curve for %s', async (name, shape, line) => {
+  ])('network run explains why it cannot plot delivery coverage over time for %s', async (name, shape, line) => {
     const path = file('no-curve.yaml', `nodes: 8\n${shape}\nworkload: {from: n1, once: 0}\nend: 2 s\n`);
     expect((await network('run', path)).io.stdout, name).toMatch(line);
   });
@@ -191,7 +191,7 @@ describe('peerster network run', () => {
     expect(io.stderr).toMatch(/digests and invariant checks require virtual time; use the "emulated" engine/);
   });
 
-  test('--json writes the summary, the report of each run and the provenance', async () => {
+  test('network run --json writes the summary, the report of each run and the provenance metadata', async () => {
     const out = join(directory, 'out.json');
     await network('run', file('json.yaml', PASSING_NETWORK), '--runs', '2', '--json', out);
     const json = JSON.parse(readFileSync(out, 'utf8'));
@@ -226,7 +226,7 @@ describe('peerster network run', () => {
     expect(report.coverage.at(-1).ms).toBe(160);
   });
 
-  test('reports record the hash of every input file and the text of small files', async () => {
+  test('run reports include the hash of every input file and the contents of small input files', async () => {
     const [json, html] = [join(directory, 'files.json'), join(directory, 'files.html')];
     const edges = `# <a> road\nn1 n2\n${'#'.repeat(70_000)}`;
     file('road.txt', edges);
@@ -252,7 +252,7 @@ describe('peerster network run', () => {
     expect(xml).toMatch(/<failure message="measured: [\d.]+%/);
   });
 
-  test('the local engine checks protocol requirements, reports them in every format and captures packets', async () => {
+  test('a run on the local engine checks the protocol requirements, reports the results in every format and captures packets', async () => {
     const real = `${PASSING_NETWORK}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
     const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
       join(directory, name),

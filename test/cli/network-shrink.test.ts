@@ -59,7 +59,7 @@ describe('peerster network shrink', () => {
     expect(readFileSync(to, 'utf8')).toContain(small);
   });
 
-  test('shrink writes no file if the network is already minimal, and no diagram if no node responded incorrectly', async () => {
+  test('network shrink writes no file if the network is already minimal, and draws no diagram if every node responded correctly', async () => {
     const smallest = `
 seed: 5
 nodes: [n2, n4]

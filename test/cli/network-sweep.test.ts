@@ -57,7 +57,7 @@ test('sweep writes one row per run with its parameter values, outcome and failed
   expect(rows[4]).toContain(',inf,inf,inf,inf,inf,');
 });
 
-test('a sweep run has the same metrics as network run with the same values and seed', async () => {
+test('a run within a parameter sweep has the same metrics as network run with the same parameter values and seed', async () => {
   await sweep(
     file,
     '--vary',
@@ -169,7 +169,7 @@ test('provenance.json records the command, parameters and input files of a sweep
   });
 });
 
-test('network run and network sweep record the same provenance', async () => {
+test('network run and network sweep write the same provenance metadata', async () => {
   writeFileSync(join(directory, 'road.txt'), 'n1 n2\nn2 n3\n');
   writeFileSync(
     file,
@@ -231,7 +231,7 @@ test('sweep prints medians with confidence intervals and writes them as CSV and 
   expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('aria-label="time to 100% coverage"');
 });
 
-test('sweep --until requires at least 32 runs per combination and allows up to 1,000 by default', async () => {
+test('sweep --until requires at least 32 runs per parameter combination and allows up to 1,000 by default', async () => {
   const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--output-dir', results());
   expect([few.status, few.io.stderr]).toEqual([
     2,

@@ -54,19 +54,19 @@ async function listUiPorts(apiPort: number): Promise<number[]> {
 }
 
 describe('peerster network up', () => {
-  test('network up prefers the ports that the client commands use by default', async () => {
+  test('the default ports of network up match the default ports of the client commands', async () => {
     const helpOf = async (...command: string[]) => (await runCommand(...command, '--help')).lines.join('\n');
     expect(await helpOf('send')).toContain(`127.0.0.1:${DEFAULT_PORTS.uiPort}`);
     expect(await helpOf('network', 'partition')).toContain(`127.0.0.1:${DEFAULT_PORTS.apiPort}`);
   });
 
-  test('network up uses the preferred ports if they are free', async () => {
+  test('network up listens on its default ports if they are free', async () => {
     const ports = await findPorts();
     expect(await startNetwork(ports)).toEqual({ stderr: '', apiPort: ports.apiPort });
     expect(await listUiPorts(ports.apiPort)).toEqual([ports.uiPort, ports.uiPort + 1]);
   });
 
-  test('network up falls back to free UIPorts and prints a note if any preferred UIPort is in use', async () => {
+  test('network up picks free ports for the nodes and prints a note if any default node port is in use', async () => {
     const ports = await findPorts();
     await occupy(ports.uiPort + 1);
     expect(await startNetwork(ports)).toEqual({
@@ -76,7 +76,7 @@ describe('peerster network up', () => {
     expect(await listUiPorts(ports.apiPort)).not.toContain(ports.uiPort);
   });
 
-  test('network up falls back to a free API port and prints a note if the preferred port is in use', async () => {
+  test('network up picks a free API port and prints a note if the default API port is in use', async () => {
     const ports = await findPorts();
     await occupy(ports.apiPort);
     const { stderr, apiPort } = await startNetwork(ports);
@@ -84,7 +84,7 @@ describe('peerster network up', () => {
     expect(await listUiPorts(apiPort)).toEqual([ports.uiPort, ports.uiPort + 1]);
   });
 
-  test('network up ignores the preferred UIPorts on the emulated engine', async () => {
+  test('network up ignores the default node ports on the emulated engine', async () => {
     const ports = await findPorts();
     await occupy(ports.uiPort);
     expect(await startNetwork(ports, { engine: 'emulated' })).toEqual({ stderr: '', apiPort: ports.apiPort });
@@ -99,7 +99,7 @@ describe('peerster network up', () => {
     await expect(start({ port: ports.apiPort })).rejects.toThrow(`127.0.0.1:${ports.apiPort}`);
   });
 
-  test('network up does not assign the API port to a node', async () => {
+  test('network up does not give a node the port that the network API uses', async () => {
     const { uiPort } = await findPorts();
     expect(await chooseFirstUiPort(uiPort, 2, uiPort + 1)).toEqual({
       port: 0,

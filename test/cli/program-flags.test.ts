@@ -85,7 +85,7 @@ describe('external node options', () => {
     ]);
   });
 
-  test('--directory modifies the programs in the network file, whereas --node replaces them', () => {
+  test("--directory changes the directory of the network file's programs, whereas --node replaces those programs", () => {
     const fromFile = resolveProgramAssignments({ node: NODE, directory: 'other', build: 'make' });
     expect(resolveProgramAssignments({ directory: 'submission' }, fromFile)).toMatchObject([
       { program: { directory: resolve('submission'), build: ['make'] } },
@@ -162,7 +162,7 @@ describe('peerster conform', () => {
     },
   );
 
-  test('conform splits a single argument into words unless it is the path of an existing file', () => {
+  test('peerster conform splits a command given as one argument into words, unless the argument is the path of an existing file', () => {
     const file = join(directory, 'my programs', 'Peerster');
     expect(parseCommandWords([file])).toHaveLength(2);
     write('my programs/Peerster', '');

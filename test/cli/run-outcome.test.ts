@@ -90,7 +90,7 @@ test('checkOutcome exits with status 3 if the machine was overloaded', async () 
   expect(io.stderr).toContain('lab: INVALID: the machine was too overloaded for a reliable result');
 });
 
-test('the hint for an INVALID outcome suggests using an idle machine, or peerster conform if violations are suspected', () => {
+test('the hint for an INVALID outcome suggests rerunning on an idle machine, or running peerster conform if protocol violations are suspected', () => {
   expect(suggestAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
   expect(suggestAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
     'try again when the machine is idle, or test a single node with: peerster conform --only G3,G14 -- COMMAND',

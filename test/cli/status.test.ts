@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => server.close());
 
 describe('peerster status --node', () => {
-  test('status prints the counts, a truncated version vector and the traffic of the selected node', async () => {
+  test("peerster status prints the selected node's counters, truncated version vector and traffic statistics", async () => {
     const output = await outputOf('status', '--node', 'n2');
     expect(output).toMatch(/^Name: +n2\n/);
     expect(output).toMatch(

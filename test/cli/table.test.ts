@@ -11,7 +11,7 @@ describe('terminal tables', () => {
     expect(formatTable(['NAME', 'ID'], rows)).toBe('NAME      ID\n東京大学  1\n😀        2\nbob       3\n');
   });
 
-  test('formatColumns aligns wide characters on the left and on the right', () => {
+  test('formatColumns handles double-width characters in both left-aligned and right-aligned columns', () => {
     const rows = [
       ['規則', '速い'],
       ['e\u0301', '1'],

@@ -84,13 +84,13 @@ describe('units', () => {
       expect(page).toContain(`\`${unit}\``);
   });
 
-  test.each(spellings(SIZES))('flags, settings and files read %s as 8,192 bytes', (size) => {
+  test.each(spellings(SIZES))('flags, settings and network files all parse %s as 8,192 bytes', (size) => {
     expect(parseRetention('-', size, undefined).bytes).toBeCloseTo(8_192);
     expect(parseSetting('maxBundleBytes', size)).toBe(8_192);
     expectFilesToAccept(size, '54 s');
   });
 
-  test.each(spellings(DURATIONS))('flags, settings and files read %s as 54 seconds', (time) => {
+  test.each(spellings(DURATIONS))('flags, settings and network files all parse %s as 54 seconds', (time) => {
     expect(parseRetention('-', undefined, time).age).toBeCloseTo(54_000);
     expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumorInterval']).toBe(
       54_000,
@@ -103,7 +103,7 @@ describe('units', () => {
   });
 
   test.each(['1Kb', '1kib', '1 constructor', '1s', 'kB', '-1kB'])(
-    'flags, files and schemas reject the size %s',
+    'flags, network files and JSON schemas all reject the size %s',
     (size) => {
       expect(() => parseRetention('-', size, undefined)).toThrow('(B, kB, MB, GB, TB, KiB, MiB, GiB, TiB)');
       expect(() => parseSetting('maxBundleBytes', size)).toThrow('must be a size');
@@ -122,7 +122,7 @@ describe('units', () => {
     ['500 B - 1 KiB', { min: 500, max: 1_024 }],
     ['1 KiB-1 kB', undefined],
     ['0-5', undefined],
-  ])('the size range %s is read as %j', (text, range) => {
+  ])('the size range %s is parsed as %j', (text, range) => {
     expect(byteRange.parse(text)).toEqual(range);
   });
 

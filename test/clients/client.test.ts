@@ -43,7 +43,7 @@ test('closing a client fails pending and later calls with CLIENT_CLOSED', async 
   await node.close();
 }, 8_000); // The test timeout must be under 10 s, because at that point a keepalive ping would end the calls anyway.
 
-test('isUnreachable recognizes a call to a closed port', async () => {
+test('isUnreachable returns true for the error from a call to a closed port', async () => {
   const [port] = await freePorts(1);
   const connection = connect(`127.0.0.1:${port}`);
   const error = await connection.node.getVersionVector({}).catch((failure: PeersterError) => failure);
@@ -84,7 +84,7 @@ describe('Network and Node', () => {
     expect(await first.versionVector()).toEqual({ n2: 1 });
   });
 
-  test('virtual time advances only while a watch waits, so runs are deterministic', async () => {
+  test('virtual time advances only while a watch is waiting for messages, so runs are deterministic', async () => {
     const run = async (): Promise<unknown> => {
       const network = await openNetwork({ topology: 'ring', nodes: 5, seed: 7n });
       const inbox = await network.node('n3').subscribe();
@@ -105,7 +105,7 @@ describe('Network and Node', () => {
     for (let times = 1; times < 10; times++) expect(await run()).toEqual(first);
   });
 
-  test('a watch measures its timeout in network time, and does not advance the clock if advanceTime is false', async () => {
+  test("a watch measures its timeout on the network's clock, and does not advance that clock if advanceTime is false", async () => {
     const network = await openNetwork(LINE);
     const inbox = await network.node('n2').subscribe({ timeout: 3_000 });
     await expect(inbox.next()).rejects.toMatchObject({
@@ -133,7 +133,7 @@ describe('Network and Node', () => {
     );
   });
 
-  test('search, download and private messages work over several hops without earlier rumors', async () => {
+  test('search, download and private messages work over several hops even if no rumor has been published yet', async () => {
     const network = await openNetwork({ topology: 'line', nodes: 4 });
     const [first, last] = [network.node('n1'), network.node('n4')];
     const { metahash } = await last.share('notes.txt', [new TextEncoder().encode('all is well')]);
@@ -173,7 +173,7 @@ describe('Network and Node', () => {
   });
 });
 
-test('an upload that fails or is aborted shares nothing and rejects with the original error', async () => {
+test('an upload that fails or is aborted rejects with the original error, and the file is not shared', async () => {
   const { address, networks } = await startTestServer();
   await networks.createNetwork(LINE);
   const node = Node.connect(address, { node: 'n1' });
@@ -194,14 +194,14 @@ test('an upload that fails or is aborted shares nothing and rejects with the ori
   await node.close();
 });
 
-test('readToken ignores the scope and comments', () => {
+test('readToken ignores the scope and the comments in a token file', () => {
   const file = join(mkdtempSync(join(tmpdir(), 'peerster-token-')), 'tokens');
   onTestFinished(() => rmSync(dirname(file), { recursive: true }));
   writeFileSync(file, '# test tokens\n\nwrite secret # for Ann\nread other\n');
   expect(readToken(file)).toBe('secret');
 });
 
-test('the outcome INVALID has exit code 3', () => {
+test('the run outcome INVALID maps to exit code 3', () => {
   const reasons = ['n1 is missing a message', 'the machine stalled'];
   const result = new RunResult(RunResultMessage.fromPartial({ outcome: Outcome.OUTCOME_INVALID, reasons }));
   expect([result.exitCode, String(result)]).toEqual([3, 'INVALID\nn1 is missing a message\nthe machine stalled']);
@@ -322,7 +322,7 @@ describe('watch', () => {
     expect(reconnects).toEqual([false, true, true]);
   });
 
-  test('a watch drops only the duplicate rumors that a restarted node delivers', async () => {
+  test('after a node restarts, a watch skips only the rumors that it has already delivered', async () => {
     const { connection } = scriptedConnection(
       [
         [subscribed('one', 9), live('one', 10, message('a', 4, 9)), streamError()],
@@ -341,7 +341,7 @@ describe('watch', () => {
     expect(await collectTexts(connection)).toEqual(['a 4', 'b 7', 'a 5']);
   });
 
-  test('a watch that started from the beginning delivers older rumors after the node restarts', async () => {
+  test('a watch that started at the beginning of the log still delivers older rumors after the node restarts', async () => {
     const { connection, requests } = scriptedConnection(
       [
         [subscribed('one', 0), live('one', 1, message('a', 1, 0)), streamError()],
@@ -409,7 +409,7 @@ describe('Deduplicator', () => {
     expect(seen.add(message('a', 1, 1))).toBe(false);
   });
 
-  test('Deduplicator resets an origin whose first ID reappears with a different text', () => {
+  test("Deduplicator forgets the IDs it has seen from a publisher if that publisher's first ID reappears with a different text", () => {
     const seen = new Deduplicator();
     expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
     seen.startNewLog();
@@ -418,7 +418,7 @@ describe('Deduplicator', () => {
     ).toEqual([false, true, true]);
   });
 
-  test('Deduplicator keeps its state if only the origin has restarted its IDs', () => {
+  test('Deduplicator still drops duplicates from other nodes after a publisher starts reusing its own rumor IDs', () => {
     const seen = new Deduplicator();
     for (const id of [1, 2]) seen.add(message('a', id, 0));
     seen.startNewLog();
@@ -433,7 +433,7 @@ describe('Deduplicator', () => {
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
-  test('Deduplicator drops rumors from epochs that ended before the watch started', () => {
+  test("Deduplicator drops rumors whose publisher's epoch had already ended when the watch started", () => {
     const seen = new Deduplicator();
     seen.markSeen([{ origin: 'a', epoch: 2, lastId: 2 }]);
     seen.startNewLog();

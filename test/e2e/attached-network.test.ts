@@ -34,7 +34,7 @@ describe('AttachedEngine', () => {
   // The tests in test/testbed/engines/attached cover how settings are sent to an attached node.
   inThoroughMode(() => testSettingsContract(open));
 
-  test('the engine marks a killed node as down, even after an earlier state reset, and reattaches it after a restart', async () => {
+  test("AttachedEngine marks a killed node as down, even if the node's state was reset earlier, and reattaches it after a restart", async () => {
     const program = await programs.node('-name=mortal', '-allow-attach', '-output=none');
     const { uiAddress: api, gossipAddress: gossip } = program.info;
     const openWithMortal: typeof open = (options) =>

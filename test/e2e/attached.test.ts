@@ -99,7 +99,7 @@ async function expectEmptyNode({ node }: Connection): Promise<void> {
   expect((await node.listPeers({})).peers).toEqual([]);
 }
 
-test('an attached node detaches and restores its own messages when its lease expires', async () => {
+test("a node that is attached to a test run detaches and restores its original messages when the run's lease expires", async () => {
   const [addresses] = (await startNodes(['n1'], `-data=${join(directory, 'data')}`)) as [NodeAddresses];
   const own = connect(addresses.api);
   await own.node.sendMessage({ text: 'mine' });
@@ -124,7 +124,7 @@ test('an attached node detaches and restores its own messages when its lease exp
   close();
 });
 
-test('messages that nodes published before attaching stay separate from the messages of the run', async () => {
+test("messages that nodes published before they were attached to a run are kept separate from the run's messages", async () => {
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-data=${join(directory, 'of-@')}`);
   const [first, ...others] = nodes.map(({ api }) => connect(api)) as [Connection, ...Connection[]];
   for (const { gossip } of nodes.slice(1)) await first.node.addPeer({ address: gossip });

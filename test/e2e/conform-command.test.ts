@@ -33,7 +33,7 @@ describe('peerster conform', () => {
   directoryForEachTest((path) => void (directory = path));
   afterEach(() => programs.killAll());
 
-  test('conform accepts a node command as one string, passes {name} to the client and writes JSON and JUnit reports', async () => {
+  test('peerster conform accepts a node command as one string, substitutes {name} in the client command and writes JSON and JUnit reports', async () => {
     const [json, junit] = [join(directory, 'results.json'), join(directory, 'results.xml')];
     const script = `test "$1" = Tested && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
     const options = [
@@ -100,7 +100,7 @@ describe('peerster conform', () => {
     expect(lines.join('\n')).toContain('0 passed, 0 failed, 1 not tested');
   });
 
-  test('a node passes P1 (peer discovery) even if it sends some rumors back to their sender', async () => {
+  test('a node passes the peer discovery check (P1) even if it sends some rumors back to their sender', async () => {
     const node = `
       const socket = require('dgram').createSocket('udp4').on('message', (datagram, { port }) => {
         if (datagram[0] !== 0x12) return;
@@ -117,7 +117,7 @@ describe('peerster conform', () => {
     expect(result).toMatchObject({ status: 0, errorLines: [] });
   });
 
-  test('conform skips B1 and B4 instead of failing them if the node already violates G2', async () => {
+  test("peerster conform skips the invalid-input checks (B1, B4) if the node's version vector is already wrong (G2)", async () => {
     const response = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
     const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${response}); s.bind(process.argv[1].split(':')[1])`;
     const { lines } = await runCommand(

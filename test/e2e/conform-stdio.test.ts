@@ -48,11 +48,14 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
     return runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
 
-  test.each(VARIANTS)('the checker reports no violations for the correct variant "%s"', async (variant) => {
-    const { failures, requirements } = await checkNode(`-variant=${variant}`);
-    expect([failures, requirements.filter(({ state }) => state === 'failed')]).toEqual([[], []]);
-    expect(requirements.filter(({ state }) => state === 'passed').length).toBeGreaterThan(65);
-  });
+  test.each(VARIANTS)(
+    'the conformance checker reports no violations for the correct node variant "%s"',
+    async (variant) => {
+      const { failures, requirements } = await checkNode(`-variant=${variant}`);
+      expect([failures, requirements.filter(({ state }) => state === 'failed')]).toEqual([[], []]);
+      expect(requirements.filter(({ state }) => state === 'passed').length).toBeGreaterThan(65);
+    },
+  );
 
   describe('with a node that stalls for 1.8 s on its first packet while anti-entropy keeps running', () => {
     /** The anti-entropy interval determines whether an unsolicited Status arrives during the stall. */
@@ -68,17 +71,23 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
       return result.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
     }
 
-    test.each(INTERVALS_MS)('the stalling node passes every check with anti-entropy every %i ms', async (interval) => {
-      expect(await findViolations(interval)).toEqual([]);
-    });
+    test.each(INTERVALS_MS)(
+      'a node that stalls on its first packet passes every conformance check with an anti-entropy interval of %i ms',
+      async (interval) => {
+        expect(await findViolations(interval)).toEqual([]);
+      },
+    );
 
     test.each([
       ['no-acknowledgment', 'G5'],
       ['never-asks-for-what-it-lacks', 'G11'],
-    ] as const)('the checker still detects the mutant %s in the stalling node', async (mutant, requirement) => {
-      for (const interval of INTERVALS_MS)
-        expect(await findViolations(interval, mutant, requirement), `${interval} ms`).toEqual([requirement]);
-    });
+    ] as const)(
+      'the conformance checker detects the injected bug %s even if the node stalls on its first packet',
+      async (mutant, requirement) => {
+        for (const interval of INTERVALS_MS)
+          expect(await findViolations(interval, mutant, requirement), `${interval} ms`).toEqual([requirement]);
+      },
+    );
   });
 
   test('two conformance runs of the same node produce identical results and evidence', async () => {
@@ -89,16 +98,19 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
     expect(again).toEqual(first);
   });
 
-  test('the checker also runs socket-only checks on a stdio node if a client command is given', async () => {
+  test('the conformance checker also runs the checks that need real sockets on a stdio node if a client command is given', async () => {
     const states = async (requirement: Requirement, client?: string) =>
       (await checkNode('-mutant=sends-from-another-port', requirement, client)).requirements.map(({ state }) => state);
     expect([await states('P1'), await states('P1', `${directory}/client`)]).toEqual([['passed'], ['failed']]);
     expect([await states('F2'), await states('F2', `${directory}/client`)]).toEqual([['skipped'], ['passed']]);
   });
 
-  test.each(MUTANTS)('the checker reports that the mutant %s violates %s', async (mutant, requirement) => {
-    const { failures, requirements } = await checkNode(`-mutant=${mutant}`, requirement);
-    expect(requirements.map(({ state, note }) => [state, note])).toEqual([['failed', '']]);
-    expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
-  });
+  test.each(MUTANTS)(
+    'the conformance checker reports that a node with the injected bug %s violates requirement %s',
+    async (mutant, requirement) => {
+      const { failures, requirements } = await checkNode(`-mutant=${mutant}`, requirement);
+      expect(requirements.map(({ state, note }) => [state, note])).toEqual([['failed', '']]);
+      expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
+    },
+  );
 });

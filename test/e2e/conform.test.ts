@@ -63,7 +63,7 @@ test.concurrent("Peerster's own node passes the conformance checks", async ({ ex
   expect(countPassed(results)).toBeGreaterThanOrEqual(SAMPLE.length);
 });
 
-test.concurrent('a node that also logs each output line with a timestamp is not reported for duplicate search matches', async ({
+test.concurrent('the conformance checker does not report duplicate search matches if a node also logs a timestamped copy of each output line', async ({
   expect,
 }) => {
   const logged = `sh -c '"$@" | sed -u "p; s/^/2018-11-20 10:00:00 /"' sh ${process.execPath} ${PROGRAM} node`;
@@ -115,7 +115,9 @@ describe.concurrent('conformance checks of the Go node on sockets', requires('go
     expect(requirements.map(({ state }) => state)).toEqual(['passed', 'passed', 'passed', 'passed']);
   });
 
-  test('a node that never acknowledges rumors fails G5 but not G2 or B1', async ({ expect }) => {
+  test('a node that never acknowledges rumors fails the acknowledgment check (G5) but not the version vector (G2) or invalid-datagram (B1) checks', async ({
+    expect,
+  }) => {
     const only = new Set<Requirement>(['G2', 'G5', 'B1']);
     const { requirements } = await checkGoNode('-mutant=no-acknowledgment', { only, attempts: 1 });
     const failed = requirements.filter(({ state }) => state === 'failed');
@@ -124,7 +126,7 @@ describe.concurrent('conformance checks of the Go node on sockets', requires('go
 
   describe('with a mutant', () => {
     test.for(MUTANTS)(
-      'the checker reports that the mutant %s violates %s',
+      'the conformance checker reports that a node with the injected bug %s violates requirement %s',
       async ([mutant, requirement], { expect }) => {
         const only = new Set<Requirement>([requirement]);
         const { requirements, failures } = await checkGoNode(`-mutant=${mutant}`, {

@@ -179,7 +179,7 @@ describe("compatibility with the course's test harness", () => {
     );
   });
 
-  test("pkill can find a node by its wrapper's name, and the client handles a node that starts late or is not running", async () => {
+  test('pkill can find a node by the name of its wrapper script, and the client handles a node that starts late or is not running', async () => {
     const [ui, gossip, unusedPort] = await freePorts(3);
     const early = spawn(join(harness.directory, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], {
       stdio: 'ignore',

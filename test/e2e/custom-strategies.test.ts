@@ -75,7 +75,7 @@ test('a node with an invalid custom strategy exits without reporting that it is 
   );
 });
 
-test('a node with a custom strategy warns that mongering settings have no effect and shows the parameter syntax', async () => {
+test('a node with a custom strategy warns that rumor mongering settings have no effect, and shows how to set strategy parameters', async () => {
   writeNetwork('export default () => ({ onRumor() {} });\n');
   const node = await programs.localNode(
     `-strategy=${join(directory, 'my-strategy.ts')}`,
@@ -86,7 +86,7 @@ test('a node with a custom strategy warns that mongering settings have no effect
   expect(node.stderr).not.toContain('ackTimeout');
 });
 
-test('a node in simple mode warns that mongering settings have no effect', async () => {
+test('a node in simple broadcast mode warns that rumor mongering settings have no effect', async () => {
   const simple = await programs.localNode('-simple', '-set=fanOut=3');
   await expect
     .poll(() => simple.stderr)

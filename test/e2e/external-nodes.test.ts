@@ -80,7 +80,7 @@ describe('external nodes in ProcessEngine', () => {
     expect(await engine_.time.until(() => heard.has(1), 10_000)).toBe(true);
   });
 
-  test('deliveryPattern tracks deliveries from output lines without decoding datagrams', async () => {
+  test('with deliveryPattern set, the testbed detects deliveries from output lines instead of decoding datagrams', async () => {
     const program = { ...EXTERNAL, node: `${EXTERNAL.node} -v`, deliveryPattern: '(?:CLIENT MESSAGE|contents) (.*)' };
     const engine_ = await openTestEngine(open(program), { nodes: 3, topology: 'line' });
     const kinds = new Set<string>();
@@ -303,7 +303,7 @@ describe('external program lifecycle and failures', () => {
     );
   });
 
-  test('starting a node times out if the program never opens its port or prints the ready pattern', async () => {
+  test('starting a node times out if the program never opens its port, or if no output line matches the configured readyPattern', async () => {
     const never = shellProgram('echo almost; exec sleep 1000', { limits });
     expect(await startupErrorOf(never)).toMatch(
       /^n0 was not ready after 3 s: the process has not opened port \d+; last output:\n {2}almost$/,
@@ -326,7 +326,7 @@ describe('external program lifecycle and failures', () => {
     );
   });
 
-  test("an unexpected exit fails the run with the node's last output, even if the timeline would crash that node later", async () => {
+  test("a node's unexpected exit fails the run and shows the node's last output, even if the node was scheduled to crash later", async () => {
     const program = shellProgram(
       'echo ready; sleep 0.3; test $2 = n2 && sleep 0.5; echo panic: index out of range >&2; exit 2',
       {
@@ -402,7 +402,7 @@ describe('external program lifecycle and failures', () => {
   });
 
   test(
-    'each node runs in a copy of the directory, and closing the network removes all copies and processes',
+    'each node runs in its own copy of the program directory, and closing the network removes all copies and processes',
     requires('linux'),
     async () => {
       const program = shellProgram('pwd; ls; exec sleep 1000', {
@@ -423,7 +423,7 @@ describe('external program lifecycle and failures', () => {
     },
   );
 
-  test('in-place nodes run in the original directory, with the open file limit applied', async () => {
+  test('nodes that are configured to run in place use the original program directory and are subject to the open file limit', async () => {
     const files = { ...DEFAULT_PROGRAM_LIMITS, openFiles: 64 };
     const program = shellProgram('ulimit -n; exec sleep 1000', {
       directory,

@@ -161,7 +161,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
   }, 600_000);
 });
 
-test('submissions that fail to build with the same error stay ungraded after an interruption and are retried on the next run', async () => {
+test('if grading is interrupted, submissions that all hit the same build error stay ungraded and are retried next time', async () => {
   const directory = newDirectory();
   for (const name of ['ann', 'bob', 'cleo', 'slow'])
     files({ 'main.go': 'package main', [name]: '' })(join(directory, 'class', name));
@@ -273,7 +273,7 @@ test('a build that needs a missing system library or tool counts as a grader fai
   expect(await buildFails(header.replace('<portaudio.h>', '"portaudio.h"'))).not.toHaveProperty('isGraderFailure');
 });
 
-test("the grader builds a configured executable with the submission's Makefile and reports a grader failure if it is missing", async () => {
+test("the grader uses the submission's Makefile to build the configured executable, and reports a grader failure if that executable is missing", async () => {
   const makefile = files({ Makefile: 'send:\n\techo exit > send && chmod +x send\n' });
   const client = './send {text}';
   expect((await gradeProgram({ client }, undefined, makefile)).failure).not.toContain('./send');
@@ -310,7 +310,7 @@ test('the grader asks for explicit commands instead of deducting points if it ca
   }
 });
 
-test('tools that a submission installs are on the PATH for configured commands, but not for dependency downloads', async () => {
+test('tools that a submission installs are on the PATH for configured commands, but not while dependencies are downloaded', async () => {
   const writeSubmission: SubmissionWriter = (directory) => {
     files({ 'tools/python4': '#!/bin/sh\n' })(directory);
     chmodSync(join(directory, 'tools/python4'), 0o755);
@@ -338,7 +338,7 @@ test('the grader asks for a client command instead of deducting points if it can
   expect((await gradeProgram({ interface: 'http' }, undefined, writeSubmission, GRADING)).failure).not.toMatch(unknown);
 });
 
-test('a Python requirement that would run code during installation counts as a grader failure', async () => {
+test('a Python dependency that would run code during installation counts as a grader failure', async () => {
   const writeSubmission = files({
     'main.py': 'add_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
     'requirements.txt': '-e .\n',

@@ -55,7 +55,7 @@ describe('the guide', requires('python'), () => {
   });
 
   test.for(TESTED_CHAPTERS)(
-    'the node of chapter $name passes its conformance checks with the output that the guide shows',
+    'the example node from chapter $name of the guide passes its conformance checks and produces the documented output',
     async ({ name }, { expect }) => {
       const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
       const conform = new TestProcess('sh', ['-c', `cd '${directory}' && ${command}`], { PATH: path });

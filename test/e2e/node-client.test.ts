@@ -10,7 +10,7 @@ import { TestProcesses } from './test-processes.js';
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
-test('peerster status shows the addresses, uptime, storage, signing key and drops of a standalone node', async () => {
+test("peerster status shows a standalone node's addresses, uptime, storage, signing key and dropped packet counts", async () => {
   const directory = newDirectory();
   const { info } = await programs.localNode('-name=alice', `-data=${directory}`, '-sign');
   const status = async () => (await runCommand('status', '--address', info.uiAddress)).lines.join('\n');

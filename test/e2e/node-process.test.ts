@@ -41,7 +41,7 @@ describe('node process', () => {
   });
 
   test.each(['SIGTERM', 'SIGINT'] as const)(
-    'on %s, a node with open gRPC and HTTP watches exits with status 0 and releases its ports',
+    'on receiving %s, a node with open gRPC and HTTP watch streams exits with status 0 and releases its ports',
     async (signal) => {
       const node = await programs.node('-name=alice', '-GUIPort=0');
       const { uiAddress, gossipAddress, webUrl: page } = node.info;

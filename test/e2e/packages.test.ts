@@ -136,7 +136,7 @@ test('the library loads gRPC only if a UIPort is requested, and an open embedded
   expect(output).toBe('{ n1: 1 } UNKNOWN_NODE\nfalse true\n');
 });
 
-test('the library, files and network examples print the expected output and exit', async () => {
+test('the "library", "files" and "network" example programs print the expected output and exit', async () => {
   const script = `for (const name of ['library', 'files', 'network']) await import('./examples/' + name + '.mjs');`;
   const { stdout } = await run('node', ['--input-type=module', '--eval', script], { cwd: ROOT });
   const library = /1: bob 1 via 127\.0\.0\.1:\d+: hello from bob\npeers of alice: 127\.0\.0\.1:\d+\n/;
@@ -302,7 +302,7 @@ test('the gzipped web UI is at most 120 kB', () => {
   expect(gzipSync(readFileSync(join(ROOT, 'dist/page.html')), { level: 9 }).length).toBeLessThanOrEqual(120_000);
 });
 
-test('a build without TypeScript warns that the library has no type declarations and removes stale ones', () => {
+test('building without TypeScript prints a warning about missing type declarations and removes stale declarations', () => {
   const clone = join(outside, 'clone');
   mkdirSync(join(clone, 'dist/types'), { recursive: true });
   const script = `import { buildTypes } from './scripts/build/types.mjs'; buildTypes(${JSON.stringify(clone)});`;

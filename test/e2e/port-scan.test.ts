@@ -46,7 +46,7 @@ async function scan(last: number, ...flags: string[]): Promise<unknown> {
 }
 
 test(
-  'a remote port scan finds no open ports with default flags, and otherwise only the explicitly exposed ports',
+  'a port scan from another host finds only the ports that were explicitly exposed, and none with the default flags',
   requires('unshare', 'ip', 'perl'),
   async () => {
     const [closed, open] = await Promise.all([

@@ -45,7 +45,7 @@ describe('ProcessEngine', () => {
     expect(await engine.publish(late, 'here again')).toBe(1);
   });
 
-  test('a command to a hung node times out, and the engine can still crash that node', async () => {
+  test('a command sent to a hung node times out, and the engine can still kill that node', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const before = new Set(descendantsOf(process.pid));
     const late = await engine.add({ name: 'late' });
@@ -125,7 +125,7 @@ describe('process supervisor', requires('linux'), () => {
     }
   });
 
-  test('failureOf reports a node that exited unexpectedly, but not a node that the engine crashed', async () => {
+  test('failureOf reports a node that exited unexpectedly, but not a node that the engine killed on purpose', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const isFirst = (pid: number) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(`-name=${engine.names[0]}`);
     process.kill(startedHere().find(isFirst) as number, 'SIGKILL');
@@ -137,7 +137,7 @@ describe('process supervisor', requires('linux'), () => {
     ]);
   });
 
-  test('the supervisor runs clients sequentially and retries a client whose port is in use', async () => {
+  test('the process supervisor runs client commands one at a time and retries a client whose port is in use', async () => {
     const supervisor = openSupervisor();
     const directory = newDirectory();
     const statusesOf = async (...scripts: readonly string[]) => {

@@ -49,7 +49,7 @@ end: 4 s
 
   // sandbox-escape.test.ts covers the process limit in isolation.
   inThoroughMode(() =>
-    test('a fork bomb is stopped by the process limit, causes no violations for correct nodes and leaves nothing behind', async () => {
+    test('the process limit stops a fork bomb, no violations are reported for correct nodes, and everything is cleaned up', async () => {
       const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
       const run = start('--json', '-');
       expect(await measurePeakProcesses(run)).toBeLessThan(60 + 50);

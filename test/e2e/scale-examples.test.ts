@@ -46,7 +46,7 @@ test.each(['slurm.sh', 'parallel.sh'])('%s refers to a network file that exists 
   expect(existsSync(join(ROOT, 'examples/scale', file)), file).toBe(true);
 });
 
-test('the sweep command in the scheduler examples runs the requested shard', async () => {
+test('the sweep command in the job scheduler examples runs the requested shard', async () => {
   const file = write(
     'bursts.yaml',
     'name: bursts\nnodes: 3\ntopology: ring\nstrategy: mongering\nworkload: { from: n1, once: 0 }\n',

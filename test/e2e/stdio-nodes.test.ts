@@ -77,7 +77,7 @@ const shrinkOnce = (scenario: Scenario) =>
   });
 
 describe('stdio nodes', () => {
-  test('stdio nodes deliver every message despite faults, with the same digests in new and reused processes', async () => {
+  test('stdio nodes deliver every message despite faults, and the run digest is the same whether processes are new or reused', async () => {
     const [first, again] = [
       await runNetwork(withPrograms(FAULTY_RING, NODE), SEEDS),
       await runNetwork(withPrograms(FAULTY_RING, `${NODE} --reusable`), SEEDS),
@@ -100,7 +100,7 @@ describe('stdio nodes', () => {
     expect(result.violations.map(({ requirement }) => requirement)).toContain(GO_MUTANTS['ids-start-at-0']);
   });
 
-  test('diffRuns reports the missing Status as the first difference for a node that does not acknowledge rumors', async () => {
+  test('diffRuns reports a missing Status packet as the first difference if a node does not acknowledge rumors', async () => {
     const network =
       'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
     const run = (node: string) => ({ scenario: parseNetworkFile(withPrograms(network, node), 'file'), seed: 1 });
@@ -113,7 +113,7 @@ describe('stdio nodes', () => {
     expect(after[1][0]?.at).toBeGreaterThan(after[0][0]?.at ?? 0);
   });
 
-  test('a repeated run detects a stdio node that uses unseeded randomness', async () => {
+  test('repeating a run reveals that a stdio node uses unseeded randomness', async () => {
     const { result } = (
       await runNetwork(withPrograms(RING, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
     )[1] as ScenarioRun;
@@ -123,7 +123,7 @@ describe('stdio nodes', () => {
     );
   });
 
-  test("shrinking stops at a stdio node's first wrong response and shows the correct response next to it", async () => {
+  test("shrinking a failed run stops at a stdio node's first wrong response and shows the correct response next to it", async () => {
     const scenario = parseNetworkFile(
       withPrograms(
         `${RING.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
@@ -153,7 +153,7 @@ describe('stdio nodes', () => {
     expect(runs[0]?.digest).toBe(runs[1]?.digest);
   });
 
-  test('an aborted shrink returns the smallest scenario found so far', async () => {
+  test('if shrinking is aborted, it returns the smallest failing scenario found so far', async () => {
     const scenario = parseNetworkFile(withPrograms(RING, `${NODE} --reusable --fault ids-start-at-0`), 'file');
     const stop = new AbortController();
     const options = { seed: 1, invariants: false, timeoutMs: 60_000, signal: stop.signal, onTrial: () => stop.abort() };
@@ -267,7 +267,7 @@ describe('example nodes in the documentation', requires('python'), () => {
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 
-  test('deliveryPattern tracks the deliveries, hop counts and lost messages of the node in docs/guides/external-nodes.md', async () => {
+  test('deliveryPattern lets the testbed track deliveries, hop counts and lost messages for the example node in docs/guides/external-nodes.md', async () => {
     const network = `${RING}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
     const { result, report } = await runOnce(
       withPrograms(network, exampleNodeCommand('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),

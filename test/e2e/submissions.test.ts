@@ -198,7 +198,7 @@ func main() {
 // test/testbed/external/build/recipes.test.ts covers the fetch and build commands for each language.
 inThoroughMode(() => {
   test.concurrent(
-    'a Python submission gets its wheels installed without running its own code, and exchanges messages',
+    "a Python submission's dependencies are installed from wheels without running its code, and its nodes exchange messages",
     requires('python'),
     async () => {
       const directory = join(root, 'bob');
@@ -211,7 +211,7 @@ inThoroughMode(() => {
     },
   );
 
-  test.concurrent('a TypeScript submission gets its packages installed without install scripts and is built by its build script', async () => {
+  test.concurrent("a TypeScript submission's dependencies are installed without running install scripts, and its build script is run", async () => {
     const source = `import { createSocket } from 'node:dgram';
 const flags: Record<string, string> = Object.fromEntries(process.argv.slice(2).map((word) => word.slice(2).split('=')));
 createSocket('udp4').bind(Number(flags['gossipAddr'].split(':')[1]));

@@ -39,7 +39,7 @@ function countSaved(to: string, shard: number): number {
 }
 
 // `make verify CHECK=sweep-resume` runs a larger version of this test, with 20 shards and 10,000 runs.
-test('a sweep that is resumed after a killed shard and an unstarted shard produces an identical runs.csv', async () => {
+test('resuming a sweep after one shard was killed and another never started produces the same runs.csv as an uninterrupted sweep', async () => {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
   expect((await programs.runToEnd(...flags, '--output-dir', whole)).status).toBe(0);

@@ -75,7 +75,7 @@ test('a real-time test that passes on its retry is listed as flaky and does not 
   expect(status).toBe(0);
 });
 
-test('a deterministic test gets no retry, and a real-time test gets only one', () => {
+test('a failed deterministic test is never retried, and a failed real-time test is retried only once', () => {
   const { status, lines } = runVitest({
     'test/deterministic.test.ts': failingTest(1),
     'test/e2e/virtual.test.ts': moduleTag('virtual-time') + failingTest(1),
@@ -106,7 +106,7 @@ test('skipped tests count as failures if CI is set', () => {
   expect([lines.at(-1), status]).toEqual(['1 passed, 3 failed', 1]);
 });
 
-test('a client suite is skipped if its language is not installed', () => {
+test("a client library's test suite is skipped if the toolchain for its language is not installed", () => {
   const { stdout, status } = spawnSync(process.execPath, ['scripts/clients/main.mjs', 'test', 'python', 'go'], {
     cwd: ROOT,
     encoding: 'utf8',
@@ -173,7 +173,7 @@ test('the run fails if the test runner fails during a retry, even if the retried
   expect(runScript(script, {}).lines.at(-1)).toBe('1 passed, 1 failed');
 });
 
-test('retried test files do not use fast-check, which would pick a new seed for the retry', () => {
+test('test files that may be retried do not use fast-check, which would pick a new seed for the retry', () => {
   const { stdout } = spawnSync('grep', ['-rl', '--include=*.test.ts', "^import .* from 'fast-check'", 'test'], {
     cwd: ROOT,
     encoding: 'utf8',

@@ -17,6 +17,6 @@ describe('createScale', () => {
   });
 });
 
-test('stepPath holds each value until the next time', () => {
+test('stepPath draws a horizontal line from each data point to the time of the next one', () => {
   expect(stepPath(createScale(10, 0, 100), createScale(1, 50, 0), [0, 4, 10], [0, 0.5, 1])).toBe('M0,50H40V25H100V0');
 });

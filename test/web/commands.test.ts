@@ -71,7 +71,7 @@ describe('command result descriptions', () => {
     );
   });
 
-  test('the status message reports the number of groups if there are more than two', () => {
+  test('the status message reports the number of disconnected groups of nodes if there are more than two', () => {
     const network = buildModel({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } });
     expect(NODE_COMMAND_RESULTS.crash(['B'])(network)).toBe(
       `B crashed. The network is split into 3 groups. ${PARTITION_NOTICE}`,
@@ -114,7 +114,7 @@ const LINKS = ['A-B', 'B-C', 'C-D'];
 const between = { senders: { names: ['A'] }, receivers: { names: ['B'] } };
 
 describe('readQuality and findFaults', () => {
-  test('readQuality returns the loss and delay set for exactly that link, in either endpoint order', () => {
+  test('readQuality returns the packet loss and delay configured for one specific link, regardless of the order of its endpoints', () => {
     const network = buildModel({
       links: LINKS,
       faults: [
@@ -150,7 +150,7 @@ test('findHighlights returns the nodes that are missing rumors and the links tha
 });
 
 describe('findHalves', () => {
-  test('findHalves splits a line into two connected halves', () => {
+  test('findHalves splits a line topology into two connected halves', () => {
     expect(findHalves(buildModel({ links: LINKS }))).toEqual([
       [0, 1],
       [2, 3],
@@ -193,7 +193,7 @@ describe('network commands', () => {
     expect(calls).toEqual([['crashNodes', { network: 'net', nodes: { names: ['A', 'B'] } }]]);
   });
 
-  test("setQuality replaces the link's previous loss fault", async () => {
+  test("setQuality replaces a link's previous packet loss fault", async () => {
     const loss = { kind: { case: 'loss' as const, value: 0.3 }, selection: between };
     const { session, calls } = fakeSession(buildModel({ links: LINKS, faults: [loss, cutBetween('A', 'B')] }));
     await setQuality(session, ['A', 'B'], { loss: 0.5, delay: 0 });
@@ -204,7 +204,7 @@ describe('network commands', () => {
     ]);
   });
 
-  test('runCommand sets the status text only after the model reflects the change', async () => {
+  test("runCommand sets the status text only after the network model reflects the command's effect", async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const model = buildModel({ links: ['A-B'] });

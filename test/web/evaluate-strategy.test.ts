@@ -40,7 +40,7 @@ test('a strategy that sends every rumor three times passes the 20% packet loss c
   expect((await evaluateStrategy({ default: sendThreeTimes }, lossy)).diagnosis).toBeUndefined();
 });
 
-test('a strategy that learns a spanning tree per origin passes the 32-packet challenge', async () => {
+test('a strategy that learns a spanning tree for each publisher passes the challenge that allows at most 32 packets', async () => {
   const tree: StrategyFactory = (node) => {
     const pruned = new Set<string>();
     const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;

@@ -21,11 +21,11 @@ function parse(draft: typeof DEFAULT_DRAFT) {
 }
 
 describe('network file draft', () => {
-  test('the default draft is a valid network file', () => {
+  test('the default text in the new-network editor is a valid network file', () => {
     expect(parse(DEFAULT_DRAFT)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
   });
 
-  test('addFiles accepts files in any order and resolves them at the paths that the network file uses', () => {
+  test('addFiles accepts files in any order and makes them available at the paths that the network file refers to', () => {
     for (const files of [
       [NETWORK, GRAPH],
       [GRAPH, NETWORK],
@@ -37,7 +37,7 @@ describe('network file draft', () => {
     expect(parse(addFiles(addFiles(DEFAULT_DRAFT, [NETWORK]), [GRAPH])).nodes).toHaveLength(3);
   });
 
-  test('addFiles generates a network file for a graph and adds delays only if the graph has none', () => {
+  test('addFiles generates a network file for an uploaded graph and adds link delays only if the graph has none', () => {
     expect(parse(addFiles(DEFAULT_DRAFT, [GRAPH]))).toMatchObject({
       topology: [
         ['a', 'b'],

@@ -26,7 +26,7 @@ describe('encodeReplay and decodeReplay', () => {
     expect(await encodeReplay(bytes)).toMatch(/^#replay=[\w-]+$/);
   });
 
-  test('decodeReplay rejects truncated and malformed fragments', async () => {
+  test('decodeReplay rejects truncated and malformed URL fragments', async () => {
     const fragment = await encodeReplay(bytes);
     for (const broken of [fragment.slice(0, -20), `#replay=${fragment.slice(20)}`, '#replay=!', ''])
       await expect(decodeReplay(broken)).rejects.toThrow('copy the entire URL');

@@ -76,7 +76,7 @@ test('formatTime rolls over to the next minute if the seconds round up to 60', (
   ]);
 });
 
-test('virtual timestamps are formatted as network time', () => {
+test("virtual timestamps are formatted as elapsed time on the network's clock", () => {
   const time = timestampFromMs(Date.UTC(2000, 0, 1) + 65_300);
   expect([formatAge(time), formatTimestamp(time)]).toEqual(['at 1:05.3 min', '1:05.3 min']);
 });
@@ -95,7 +95,7 @@ describe('storedSignal', () => {
 
   afterEach(() => void vi.unstubAllGlobals());
 
-  test('storedSignal restores its value on the next visit', () => {
+  test('storedSignal restores its value from local storage on the next page load', () => {
     stubStorage();
     storedSignal('reached', readNumber).value = 3;
     expect(storedSignal('reached', readNumber).value).toBe(3);
@@ -126,7 +126,7 @@ describe('routing', () => {
     ['#/net1/n%2F3', { ...NONE, network: 'net1', node: 'n/3' }],
     ['#/100%/n3', { ...NONE, network: '100%', node: 'n3' }],
     ['#networks', { ...NONE, page: 'networks' }],
-  ])('parseRoute parses the fragment "%s"', (hash, expected) => {
+  ])('parseRoute parses the URL fragment "%s"', (hash, expected) => {
     expect(parseRoute(hash)).toEqual(expected);
   });
 

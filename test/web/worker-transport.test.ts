@@ -84,7 +84,7 @@ describe('emulator API over WorkerTransport', () => {
   });
 });
 
-test('a canceled upload is not shared', async () => {
+test('a file is not shared if its upload is canceled', async () => {
   const api = openApi();
   await api.networks.createNetwork(FOUR_NODES);
   const node = api.node({ network: 'four', node: 'n1' });
@@ -125,7 +125,7 @@ describe('streams over WorkerTransport', () => {
     expect(produced).toBe(100);
   });
 
-  test('canceling a call aborts the handler and runs its cleanup', async () => {
+  test("canceling a call over WorkerTransport aborts the server-side handler and runs the handler's cleanup code", async () => {
     const ended: boolean[] = [];
     const read = method('ReadFile', {
       responseStream: true,

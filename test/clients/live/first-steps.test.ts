@@ -82,7 +82,7 @@ describe('Network', () => {
     },
   );
 
-  test('Network methods accept nodes, names and arrays, and keep the node list up to date', async () => {
+  test('Network methods accept Node objects, node names and arrays, and keep the node list up to date', async () => {
     await using network = await library.createEmbeddedNetwork({ topology: 'complete', nodes: 3 });
     const added = await network.addNode('extra', [network.node('n1')]);
     expect(added.gossipAddress).toBe((await added.info()).gossipAddress);
@@ -132,7 +132,7 @@ describe('Network', () => {
 });
 
 describe('Node', () => {
-  test('Node.restart keeps the addresses and the data directory of a process from startNode', async () => {
+  test('Node.restart keeps the addresses and the data directory of a node that was started with startNode', async () => {
     await using node = await startNode({ name: 'alice', data: newDirectory() });
     const { name, gossipAddress, address } = node;
     await node.send('hello');
@@ -163,7 +163,7 @@ describe('the package', () => {
     expect(library.PeersterError).toBe(PeersterError);
   });
 
-  test('an embedded node and the client throw the same error', async () => {
+  test('an in-process node and the gRPC client throw the same error', async () => {
     await using embedded = await library.EmbeddedNode.open({ name: 'alice', uiPort: 0 });
     await using remote = Node.connect(embedded.uiAddress);
     const text = 'x'.repeat(9_000);

@@ -27,7 +27,7 @@ test.concurrent('grade returns FAIL if the check function reports a failure or t
   expect([partitioned.outcome, partitioned.reasons]).toEqual(['FAIL', [expect.stringContaining('the link from')]]);
 });
 
-test.concurrent('grade rethrows an error in the grader instead of failing the nodes', async () => {
+test.concurrent('grade rethrows an error from the grading code instead of blaming the nodes under test', async () => {
   const mistaken = grade(line(2), async (network) => [(await network.node('n9').send('hello')).origin]);
   await expect(mistaken).rejects.toMatchObject({ reason: 'UNKNOWN_NODE' });
   await expect(mistaken).rejects.toBeInstanceOf(PeersterError);

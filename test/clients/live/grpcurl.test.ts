@@ -35,7 +35,7 @@ describe('grpcurl', requires('go'), () => {
 
   // Thorough runs only: the three clients already cover the transcript and TLS.
   inThoroughMode(() =>
-    test.concurrent('the reference transcript passes over TLS', async () => {
+    test.concurrent('grpcurl completes the reference sequence of API calls over TLS', async () => {
       const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
       const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
       try {

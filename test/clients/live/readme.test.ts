@@ -125,27 +125,31 @@ describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
     { language: 'go', fence: 'go', tools: requires('go', 'make'), passed: /^PASS$/m },
     { language: 'typescript', fence: 'ts', tools: {}, passed: /6 passed/ },
   ]) {
-    test(`the ${language} tests pass, and the documented seed reproduces the failure`, tools, async ({ expect }) => {
-      const page = readPage(`getting-started/harness-${language}`);
-      const [steps = '', replay = ''] = page.split(/^## Replay .*$/m);
-      const project = `harness-${language}`;
-      mkdirSync(join(directory.path, project));
-      const follow = (part: string) => {
-        const [, fileName = ''] = /^Create `(.+)`:$/m.exec(part) ?? [];
-        directory.write(join(project, fileName), joinBlocks(part, fence));
-        const commands = joinBlocks(part, 'sh').replace(/^.*install\.sh typescript\n.*\n/m, () => LINK_PACKAGES);
-        return runShell(join(directory.path, project), `set -e; export NO_COLOR=1\n${commands}`);
-      };
+    test(
+      `the ${language} tutorial's tests pass, and the documented seed reproduces the tutorial's example failure`,
+      tools,
+      async ({ expect }) => {
+        const page = readPage(`getting-started/harness-${language}`);
+        const [steps = '', replay = ''] = page.split(/^## Replay .*$/m);
+        const project = `harness-${language}`;
+        mkdirSync(join(directory.path, project));
+        const follow = (part: string) => {
+          const [, fileName = ''] = /^Create `(.+)`:$/m.exec(part) ?? [];
+          directory.write(join(project, fileName), joinBlocks(part, fence));
+          const commands = joinBlocks(part, 'sh').replace(/^.*install\.sh typescript\n.*\n/m, () => LINK_PACKAGES);
+          return runShell(join(directory.path, project), `set -e; export NO_COLOR=1\n${commands}`);
+        };
 
-      const passing = await follow(steps);
-      expect(passing.status, passing.output).toBe(0);
-      expect(passing.output).toMatch(passed);
-      expect(passing.output).not.toContain('no tests to run');
+        const passing = await follow(steps);
+        expect(passing.status, passing.output).toBe(0);
+        expect(passing.output).toMatch(passed);
+        expect(passing.output).not.toContain('no tests to run');
 
-      const failing = await follow(replay);
-      expect(failing.status, failing.output).toBe(1);
-      expect(failing.output).toContain('n3 is missing rumor 1 from n1: the rumor is in flight');
-      expect(failing.output).toMatch(/seed[ =:]+7\b/);
-    });
+        const failing = await follow(replay);
+        expect(failing.status, failing.output).toBe(1);
+        expect(failing.output).toContain('n3 is missing rumor 1 from n1: the rumor is in flight');
+        expect(failing.output).toMatch(/seed[ =:]+7\b/);
+      },
+    );
   }
 });

@@ -65,7 +65,7 @@ async function sendTo(server: string, options: ConnectOptions): Promise<unknown>
   return await node.send('hello');
 }
 
-test('a client with copied certificates connects, even to an address that is not in the server certificate', async () => {
+test('a client with a copy of the certificates can connect, even to an address that the server certificate does not list', async () => {
   const tls = copy(directory, 'three');
   const tunnel = new TcpProxy(address);
   cleanups.push(() => tunnel.close());
@@ -75,7 +75,7 @@ test('a client with copied certificates connects, even to an address that is not
   }
 });
 
-test('credentials come from the environment unless options override them', async () => {
+test('the client reads its credentials from environment variables unless options override them', async () => {
   try {
     vi.stubEnv('PEERSTER_TLS', copy(directory, 'named'));
     await sendTo(address, {});
@@ -131,7 +131,7 @@ describe('client authentication', () => {
     });
   });
 
-  test('a call outside the certificate scope fails with MISSING_SCOPE', async () => {
+  test("a call that the client certificate's scope does not permit fails with MISSING_SCOPE", async () => {
     const tls = certificatesFor('reader', '--scope', 'read');
     await using node = Node.connect(address, { tls });
     await node.info();

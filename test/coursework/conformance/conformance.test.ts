@@ -38,7 +38,7 @@ describe('combineAttempts', () => {
     expect(combined.violations.size).toBe(0);
   });
 
-  test('combineAttempts fails a requirement only after the required number of violations', () => {
+  test('combineAttempts marks a requirement as failed only after enough attempts have violated it', () => {
     expect(combine(attempt([], ['F3']), attempt([], ['F3'])).isSettled).toBe(false);
     const combined = combine(attempt([], ['F3']), attempt([], ['F3']), attempt([], ['F3']));
     expect([...combined.violations.keys()]).toEqual(['F3']);
@@ -56,7 +56,7 @@ describe('combineAttempts', () => {
     expect([...combine(...attempts, attempt([], ['F15'])).violations.keys()]).toEqual(['F15']);
   });
 
-  test('combineAttempts passes a passively checked requirement if a later attempt does not repeat the violation', () => {
+  test('combineAttempts marks a requirement that is checked only by observing traffic as passed if a later attempt does not violate it', () => {
     const combined = combine(attempt(['F3', 'F15'], ['W5']), attempt(['F3', 'F15'], []));
     expect(combined.isSettled).toBe(true);
     expect([...combined.flaky]).toEqual(['W5']);
@@ -100,11 +100,11 @@ describe('findWireViolations', () => {
     ['W5', 'the ID is encoded before the origin', '120810010a01411a0178'],
     ['W6', 'the text field is omitted', '12050a01411001'],
     ['W14', 'the ID uses an overlong varint', '12090a01411081001a0178'],
-  ])('findWireViolations reports requirement %s if %s', (requirement, _what, bytes) => {
+  ])('findWireViolations reports a violation of requirement %s if %s', (requirement, _what, bytes) => {
     expect(findWireViolations(fromHex(bytes)).map(([violated]) => violated)).toEqual([requirement]);
   });
 
-  test('findWireViolations reports W17 for a packet that exceeds the maximum datagram size', () => {
+  test('findWireViolations reports a packet that exceeds the maximum datagram size (W17)', () => {
     expect(findWireViolations(new Uint8Array(65_508)).map(([violated]) => violated)).toEqual(['W17']);
   });
 });
@@ -129,7 +129,7 @@ describe('findLineViolation', () => {
     ['O6', 'RUMOR origin A from A ID 1 contents x'],
     ['O7', 'STATUS from 127.0.0.1:5000 origin A nextID 2'],
     ['O12', 'DSDV A: 127.0.0.1:5000:'],
-  ])('findLineViolation reports requirement %s for the output line "%s"', (requirement, line) => {
+  ])('findLineViolation reports a violation of requirement %s for the output line "%s"', (requirement, line) => {
     expect(findLineViolation(line)?.[0]).toBe(requirement);
   });
 

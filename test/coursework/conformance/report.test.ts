@@ -63,7 +63,7 @@ function makeResult(requirement: Requirement, state: RequirementState): Requirem
 }
 
 describe('conformance reports', () => {
-  test('the terminal report shows failures with their evidence, then results by section, then the next step', () => {
+  test('the terminal report shows the failures and their evidence, then the results by section, then a suggested next step', () => {
     expect(formatConformanceReport(RESULT, false).map(plainText)).toEqual([
       ...EVIDENCE,
       'gossip                     FAILED G5   passed G4',
@@ -74,7 +74,7 @@ describe('conformance reports', () => {
     ]);
   });
 
-  test('the verbose report lists every requirement with its state', () => {
+  test('the verbose conformance report lists every requirement with its result', () => {
     expect(formatConformanceReport(RESULT, true).map(plainText).slice(0, -4)).toEqual([
       ...EVIDENCE,
       'G4       passed      holds back',
@@ -83,7 +83,7 @@ describe('conformance reports', () => {
     ]);
   });
 
-  test('the report shows evidence for the three most fundamental failures, or for all failures if verbose', () => {
+  test('the conformance report shows evidence for the three most fundamental failures, or for all failures in verbose mode', () => {
     const failed = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
       ...makeResult(name as Requirement, 'failed'),
     }));
@@ -108,7 +108,7 @@ describe('conformance reports', () => {
     ]);
   });
 
-  test('the report lists warnings and still suggests the next chapter of the guide', () => {
+  test('the conformance report suggests the next chapter of the guide even if it lists warnings', () => {
     const chapter = GUIDE_CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
     const requirements = chapter.map((name) => makeResult(name, name === 'I2' ? 'warning' : 'passed'));
     expect(formatConformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
@@ -118,7 +118,7 @@ describe('conformance reports', () => {
     ]);
   });
 
-  test("the report starts with a program failure and includes the program's last output", () => {
+  test("if the tested program fails, the conformance report starts with that failure and the program's last output", () => {
     const failed = { ...RESULT, failures: [FAILURE] };
     expect(suggestNextStep(failed)).toMatch(/^fix the program failure first/);
     expect(formatConformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
@@ -139,7 +139,7 @@ describe('conformance reports', () => {
     );
   });
 
-  test('evidenceLines keeps the most relevant transcript entries up to the limit', () => {
+  test('evidenceLines keeps only the most relevant transcript entries if there are more than the limit', () => {
     const printed = Array.from({ length: 12 }, (_, at) => ({ at, kind: 'line', text: `line ${at}` }) as const);
     const sent = { at: 0, kind: 'sent', peer: 'a', hex: '12', summary: 'rumor' } as const;
     const entries = [

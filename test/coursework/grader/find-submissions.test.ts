@@ -129,7 +129,7 @@ test("findSubmissions finds nested and zipped submissions next to an instructor'
   expect(await findFiles(mixed)).toMatchObject({ bob: ['main.go'] });
 });
 
-test('findSubmissions merges a node with its separate client and skips unrelated directories', async () => {
+test('findSubmissions combines a node program and its separate client into one submission and skips unrelated directories', async () => {
   const directory = createFilesWithContents({
     ...{ 'ann/Peerster/main.go': NODE, 'ann/report/plot.py': 'plot()' },
     ...{ 'bob/gossiper/main.go': NODE, 'bob/cli/main.go': CLIENT, 'bob/common/text.go': '' },
@@ -272,7 +272,7 @@ test('findSubmissions returns one submission per Moodle participant and skips ac
   ]);
 });
 
-test('findSubmissions names a student\'s multiple uploads "student/upload" in a flat export', async () => {
+test('findSubmissions uses names of the form "student/upload" if a student has several uploads in a flat export', async () => {
   const directory = createFiles();
   const files = [
     'Ann Lee_4711_assignsubmission_file_hw1.zip',
@@ -310,7 +310,7 @@ test('findSubmissions skips the output directories of the current and earlier gr
   expect(skipped).toEqual([]);
 });
 
-test('findSubmissions reports a problem for each student with no program or an unreadable archive', async () => {
+test('findSubmissions reports an error for each student who submitted no program or an unreadable archive', async () => {
   const directory = createFiles('ann/main.go', 'bob/report.pdf', 'cleo/', 'dan.rar', 'eve.zip', 'notes.txt');
   writeFileSync(join(directory, 'dan.rar'), 'Rar!');
   expect(await find(directory)).toEqual({
@@ -375,7 +375,7 @@ test('extracting a malicious archive writes no files outside the target director
     expect(() => readFileSync(join(place, 'slipped'))).toThrow('ENOENT');
 });
 
-test('extraction detects the archive format from the contents and replaces internal links with copies', async () => {
+test('archive extraction detects the format from the file contents and replaces links within the archive with copies', async () => {
   const directory = createFiles('ann/Peerster/main.go', 'ann/Peerster/client/main.go', 'ann/Peerster/common/flags.go');
   symlinkSync('../main.go', join(directory, 'ann/Peerster/client/shared.go'));
   symlinkSync('..', join(directory, 'ann/Peerster/client/circle'));
@@ -410,7 +410,7 @@ test('ExtractionBudget rejects more than 200,000 files', async () => {
   expect(budget.tryConsume(0)).toBe(false);
 });
 
-test('extractArchive resolves chains of links and skips only the link that exceeds the budget', async () => {
+test('extractArchive follows links to other links and skips only the link that would exceed the extraction limit', async () => {
   const directory = createFiles();
   const link = (name: string, content: string) => ({ name, content, mode: SYMBOLIC_LINK });
   const links = [link('a', 'b'), link('b', 'c'), link('c', 'main.go'), link('large', 'data')];
@@ -421,7 +421,7 @@ test('extractArchive resolves chains of links and skips only the link that excee
   expect(readdirSync(join(directory, 'ann')).toSorted()).toEqual(['a', 'b', 'c', 'data', 'main.go']);
 });
 
-test('nested archives share one extraction budget', async () => {
+test('nested archives count toward the same extraction limit', async () => {
   const [inner, outer] = [createFiles(), createFiles('ann/main.go')];
   // On its own, this archive is just within the limit.
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]);

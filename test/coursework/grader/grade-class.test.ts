@@ -32,7 +32,7 @@ describe('network scoring', () => {
     });
   });
 
-  test('gradeClass weights runs equally and scores each run by the fraction of deliveries and of passed assertions', () => {
+  test('gradeClass weights all runs equally and scores each run by the fractions of messages delivered and assertions passed', () => {
     const lost = run({ seed: 2, assertionResults: LOST, deliveredFraction: 0.8, deliveries: 8 });
     const { total, failures } = gradeOf(RING, withRuns(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
@@ -65,7 +65,7 @@ describe('network scoring', () => {
     ]);
   });
 
-  test('gradeClass ignores runs on an overloaded machine and flags them for review', () => {
+  test('gradeClass excludes runs on an overloaded machine from the score and flags them for review', () => {
     const invalid = run({
       assertionResults: LOST,
       result: { outcome: 'INVALID', machine: OVERLOADED_MACHINE, violations: [violation('G5')] },
@@ -154,7 +154,7 @@ describe('requirement scoring', () => {
     expect(reviewNotes).toEqual(['G5 could not be tested and counts as passed: busy']);
   });
 
-  test('gradeClass combines requirements that were skipped for the same reason into one failure', () => {
+  test('gradeClass reports a single failure for all requirements that were skipped for the same reason', () => {
     const silent = { note: 'the node prints none of the required output lines' };
     const { failures } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
       conformance: conformance({ G5: 'passed', O6: silent, O8: silent, O9: silent }),
@@ -191,7 +191,7 @@ describe('requirement scoring', () => {
     expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
   });
 
-  test('gradeClass redistributes the points for requirements that cannot be tested with the client command', () => {
+  test("gradeClass redistributes the points of requirements that the submission's client command cannot test", () => {
     const untriggerable = {
       note: 'the client command has no {dest} placeholder',
       reason: { kind: 'no-placeholder' },
@@ -218,7 +218,7 @@ describe('requirement scoring', () => {
     expect(earned).toEqual([50, 50, 50]);
   });
 
-  test('gradeClass lists failures in the order of the guide, each with a command that reproduces it', () => {
+  test("gradeClass lists failures in the order of the student guide's chapters, each with a command that reproduces it", () => {
     const { failures } = gradeOf('profile: 2018\nconformance: { points: 10, only: [G5, Q1, S2] }', {
       conformance: conformance({ G5: 'failed', Q1: 'failed', S2: 'failed' }),
     });
@@ -227,7 +227,7 @@ describe('requirement scoring', () => {
   });
 });
 
-test('gradeClass deducts nothing for a requirement with zero points and lists its failure last', () => {
+test('gradeClass deducts nothing for a failed requirement that is worth zero points, and lists that failure last', () => {
   const observed = { conformance: conformance({ G5: 'failed', G12: 'failed', F1: 'failed' }) };
   const { parts, failures } = gradeOf(
     'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',

@@ -190,7 +190,7 @@ test.each([2018, 2019] as const)('the default grading file for %i is worth 100 p
   expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, conformance: { points: 50 } });
 });
 
-test('a grading file without points extends the default configuration, for example with per-student commands', () => {
+test('a grading file that assigns no points extends the default configuration, for example by adding per-student commands', () => {
   const changed = grading('programs: { student: Ann Lee, client: ./send }');
   expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { points: 50 } });
   expect(
@@ -216,7 +216,7 @@ test('a grading file without points extends the default configuration, for examp
   ]);
 });
 
-test('the homework key excludes the requirements of later assignments', () => {
+test('a grading file\'s "homework" key excludes the requirements of later assignments', () => {
   const checkedIn = (text: string) =>
     ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conformance?.only?.includes(requirement));
   expect([checkedIn('homework: 1'), checkedIn('homework: 2')]).toEqual([
@@ -230,7 +230,7 @@ test('the homework key excludes the requirements of later assignments', () => {
   expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([40, true]);
 });
 
-test('the 2021 profile adds file-sharing networks starting with homework 2', () => {
+test('the 2021 course profile adds file-sharing scenarios to the grading from homework 2 onward', () => {
   const pointsIn = (homework: number) =>
     Object.fromEntries(
       grading(`profile: 2021\nhomework: ${homework}`).networks.map(({ name, points }) => [name, points]),

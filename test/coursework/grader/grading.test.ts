@@ -97,7 +97,7 @@ describe('GradingQueue', () => {
     expect(final.get('ann')?.failure).toBe('not ready after 15 s');
   });
 
-  test('GradingQueue goes straight to the retry if a submission has an inconclusive cached result', async () => {
+  test("GradingQueue skips the first attempt and goes straight to a retry if a submission's cached result is inconclusive", async () => {
     const { queue, started } = makeQueue({});
     await queue.run([candidate('ann', invalid('ann'))]);
     expect(started).toEqual(['ann again, alone']);
@@ -120,7 +120,7 @@ describe('GradingQueue', () => {
   });
 });
 
-test('findCommonFailures blames the grader for an error that three submissions share', () => {
+test('findCommonFailures attributes an error to the grader if three submissions fail with it', () => {
   const failing = (name: string, failure: string) => submissionResult(name, { failure });
   const own = failing('eve', 'main.go:3: undefined: x');
   const identical = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
@@ -196,7 +196,7 @@ test('fingerprinting and copying a submission tolerate a file name that is not v
   expect(readdirSync(join(root, 'copied'))).toEqual(['main.go']);
 });
 
-test('mergeObservations replaces the rerun networks and keeps the other results', () => {
+test('mergeObservations replaces the results of networks that were run again and keeps the other results', () => {
   const network = (name: string, outcome: Outcome) => ({ name, runs: [gradedRun(outcome)] });
   const conformance = { requirements: [] } as unknown as NonNullable<SubmissionResult['conformance']>;
   const before = submissionResult('ann', {

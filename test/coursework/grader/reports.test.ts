@@ -151,7 +151,7 @@ test('the JUnit report has one suite per submission and one failed test case per
 describe('renderStudentPage', () => {
   const page = renderStudentPage(GRADING, gradeOf('=HYPERLINK("x")'));
 
-  test('the student page lists failures before points, each with its evidence and a command to reproduce it', () => {
+  test("a student's feedback page shows the failures before the score, each with evidence and a command to reproduce it", () => {
     const inOrder = [
       '10 <span class="quiet">of 20 points',
       'G5 failed',
@@ -166,17 +166,17 @@ describe('renderStudentPage', () => {
     expect(positions).not.toContain(-1);
   });
 
-  test('the student page embeds the network files as download links', () => {
+  test("a student's feedback page embeds the network files as download links", () => {
     const [, text = ''] = /download="ring.yaml" href="data:text\/plain;charset=utf-8,([^"]*)"/.exec(page) ?? [];
     expect(decodeURIComponent(text)).toBe(GRADING.networks[0]?.files[0].text);
   });
 
-  test('the student page states the number of problems found', () => {
+  test("a student's feedback page states the number of problems found", () => {
     expect(renderStudentPage(GRADING, gradeOf('Zoë'))).toContain('No problems found.');
     expect(renderStudentPage(GRADING, gradeOf('Carl'))).toContain('1 problem found.');
   });
 
-  test('the student page asks for build and start commands only if the submission could not be graded without them', () => {
+  test("a student's feedback page asks for build and start commands only if the submission could not be graded without them", () => {
     const pageOf = (isUnclear: boolean) => {
       const result = submission('Ann', {
         failure: 'nothing shows how its node is built',
@@ -231,7 +231,7 @@ test('every report gets a unique, safe file name', () => {
   expect([...assignFileNames([`${long}\u{20BB7}`]).values()]).toEqual([long]);
 });
 
-test('the Moodle reports contain a grade row and a feedback page for each participant with one program', () => {
+test('the Moodle reports contain a grade row and a feedback page for each student who submitted exactly one program', () => {
   const of = (name: string, participant?: string, overrides = {}) => submission(name, { participant, ...overrides });
   const results = [
     ...[

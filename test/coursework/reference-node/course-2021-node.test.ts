@@ -71,7 +71,7 @@ test('every node processes each broadcast once and in order, and can reply with 
   await expect.poll(() => newestAt(line[0])).toMatchObject({ kind: 'private', origin: line[3]?.address, text: 'psst' });
 });
 
-test('the node forwards an unacknowledged rumor to another neighbor without flipping the coin', async () => {
+test('the node always forwards an unacknowledged rumor to another neighbor, instead of deciding by a coin flip', async () => {
   const [node, reachable] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
   await node.addPeers(Array.from({ length: 100 }, (_, at) => `127.0.0.${at + 2}:9`));
   const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`);
@@ -124,7 +124,7 @@ test('the node relays packets unless their TTL has run out, and omits unknown me
   expect(third.processed.map(({ Type }) => Type).filter((type) => type !== 'status')).toEqual(['empty', 'chat']);
 });
 
-test('the node drops packets with incomplete headers, and learns a route through the neighbor that relays a valid rumor', async () => {
+test('the node drops packets with incomplete headers, and learns a route from the neighbor that relays a valid rumor', async () => {
   const node = await open();
   const rumor = formatJson({ Type: 'rumor', Payload: { Rumors: [{ Origin: 'a', Sequence: 1, Msg: chat('hi') }] } });
   for (const field of ['PacketID', 'Source', 'RelayedBy', 'Destination'])
@@ -145,7 +145,7 @@ test('a search finds all matching files even if the results exceed one datagram'
   await expect.poll(async () => (await first.files.searchAll('^file', 1, 500)).toSorted()).toEqual(names.toSorted());
 });
 
-test('a search with a large budget does not loop around a ring', async () => {
+test('a search request with a large budget does not circulate repeatedly in a ring topology', async () => {
   const ring = await openLine();
   await ring[2].addPeers([ring[0].address]);
   await ring[0].files.searchAll('x', 1_000, 300);
@@ -178,7 +178,7 @@ test('a node downloads a file whose metahash uses the 2021 format', async () => 
   expect(await node.files.download(metahash)).toEqual(Buffer.from('block'));
 });
 
-test('the naming store loads existing files and escapes only unsafe file names', async () => {
+test('the file name store loads existing files and escapes only unsafe file names', async () => {
   const storagefolder = join(directory, 'names');
   write('names/naming/50%.txt', 'a');
   write('names/naming/directory/x', 'b');

@@ -44,7 +44,10 @@ async function violationsOf(page: Page): Promise<readonly string[]> {
   return found;
 }
 
-test('the start page, network list, network view and node view have no axe violations', async ({ page, server }) => {
+test('the start page, network list, network view and node view pass the axe accessibility checks', async ({
+  page,
+  server,
+}) => {
   await page.goto(server.url);
   await page.evaluate(AXE);
   await page.getByText('Each node knows only its neighbors').waitFor();
@@ -70,7 +73,10 @@ test('the start page, network list, network view and node view have no axe viola
   expect(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)).toBe(true);
 });
 
-test('run reports, comparison pages and sweep pages have no axe violations', async ({ page, onTestFinished }) => {
+test('run reports, comparison pages and sweep pages pass the axe accessibility checks', async ({
+  page,
+  onTestFinished,
+}) => {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-reports-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const network = `${ROOT}docs/studies/dissemination.yaml`;

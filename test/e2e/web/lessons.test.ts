@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-test("an empty server's start page opens an unlisted lesson network that can be controlled with the keyboard", async ({
+test('the start page of a server without networks opens a lesson, whose network is unlisted and can be controlled with the keyboard', async ({
   pages,
   server,
 }) => {
@@ -63,7 +63,7 @@ function namesOnNodes(page: Page): Promise<readonly string[]> {
   });
 }
 
-test("a lesson shows the result of each guess and keeps the user's progress after a reload", async ({
+test("an interactive lesson shows the result of each of the user's guesses and keeps the user's progress after a reload", async ({
   pages,
   server,
 }) => {

@@ -27,7 +27,7 @@ async function createCutNetwork(url: string): Promise<void> {
   await a?.sendMessage({ text: 'for B only', destination: 'B' });
 }
 
-test('the network view hides private messages, supports keyboard time travel and explains a missing rumor until the partition heals', async ({
+test('the network view hides private messages, lets the user step through time with the keyboard and explains why a rumor is missing during a partition', async ({
   server,
   page,
 }) => {

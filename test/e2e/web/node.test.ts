@@ -35,7 +35,7 @@ async function openNode(page: Page, url: string, node: string): Promise<void> {
   await page.getByRole('heading', { name: node, exact: true }).first().waitFor();
 }
 
-test('the node view sends on Enter, escapes HTML and marks private messages as unread until they are opened', async ({
+test('the node view sends a message when the user presses Enter, escapes HTML and marks private messages as unread until they are opened', async ({
   server,
   page,
 }) => {

@@ -9,7 +9,7 @@ async function create(url: string, name: string): Promise<void> {
   await callApi(url, 'NetworkService/CreateNetwork', { name, topology: { name: 'ring', nodes: 5 } });
 }
 
-test('the web UI opens the only network, stays on it when a second is created and resets the scroll position between views', async ({
+test("the web UI opens a server's only network automatically, stays on it when a second is created and resets the scroll position between views", async ({
   page,
   server,
 }) => {

@@ -20,7 +20,7 @@ async function runStrategy(page: Page, strategy: string, result: string): Promis
   await page.getByRole('heading', { name: result }).waitFor();
 }
 
-test('a user can run a custom strategy in four steps from the start page, and its link loads the code without running it', async ({
+test('a user can run a custom strategy in four steps from the start page, and a link to the strategy loads its code without running it', async ({
   server,
   pages,
 }) => {

@@ -51,17 +51,17 @@ describe('delivery assertions', () => {
     });
   };
 
-  test("the delivered assertion fails for a late delivery and measures a new node's latency from its start time", () => {
+  test('the "delivered" assertion fails if a delivery is late, and measures a new node\'s latency from the time that node started', () => {
     expect(check(delivered(50), 1_151).passed).toBe(false);
     expect(check(delivered(51), 1_151).passed).toBe(true);
     expect(check(delivered(50), 9_050, 9_000).passed).toBe(true);
   });
 
-  test('the coverage assertion ignores nodes that start after its deadline', () => {
+  test('the "coverage" assertion ignores nodes that start after the assertion\'s deadline', () => {
     expect(check({ kind: 'coverage', to: ['*'], at: 500, atLeast: 1 }, 9_050, 9_000).passed).toBe(true);
   });
 
-  test('the noneLost assertion names the missing message and the node that is missing it', () => {
+  test('the noneLost assertion reports which message is missing and on which node', () => {
     expect(check({ kind: 'noneLost' })).toMatchObject({
       passed: false,
       measured: expect.stringContaining('1 of 3 deliveries missing: message 1 from a never reached c'),
@@ -69,7 +69,7 @@ describe('delivery assertions', () => {
   });
 });
 
-test('the inOrder assertion treats a duplicate delivery as a definite failure, but not an out-of-order delivery', () => {
+test('the inOrder assertion treats a duplicate delivery as a definite failure, but does not treat an out-of-order delivery as one', () => {
   const check = (...ids: number[]) => {
     const recorder = new Recorder(NAMES.length);
     for (const [at, id] of ids.entries()) recorder.onAccepted(at, 1, 'a', id, 0);
@@ -119,7 +119,7 @@ describe('ObstacleFinder', () => {
     });
   };
 
-  test("ObstacleFinder reports a failed link on the rumor's path even if the link is not adjacent to the node", () => {
+  test("ObstacleFinder reports a failed link on a missing rumor's path even if the link is not adjacent to the waiting node", () => {
     expect(obstaclesOf(2, { kind: 'linkFailure' })).toEqual([
       { kind: 'link-failure', from: 0, to: 1, faults: ['wall'] },
     ]);
@@ -132,7 +132,7 @@ describe('ObstacleFinder', () => {
     ]);
   });
 
-  test('ObstacleFinder ignores a failed link to another node that is also missing the rumor', () => {
+  test('ObstacleFinder ignores a failed link between two nodes that are both missing the rumor', () => {
     expect(obstaclesOf(1, { kind: 'linkFailure' }, [['b'], ['c']])).toEqual([
       { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);
@@ -159,7 +159,7 @@ describe('RunMonitor', () => {
     expect(cancel).toHaveBeenCalledOnce();
   });
 
-  test('RunMonitor includes the output lines from the time of a violation even if it is detected much later', async () => {
+  test('RunMonitor attaches the output lines from the time of a protocol violation, even if the violation is detected much later', async () => {
     const monitor = makeMonitor();
     const nodes = { nameOf: (node: number) => `n${node}`, settingsOf: () => settings({}), isSimple: () => false };
     const [checker] = monitor.attach(nodes as unknown as ObservedNodeInfo).packetObservers ?? [];

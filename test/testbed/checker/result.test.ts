@@ -31,7 +31,7 @@ function makeObservations(violations: readonly Violation[], overloaded: readonly
   return { violations, checked: [['G5', 3]] as const, machine, overloads: [] };
 }
 
-test('a failed check results in FAIL on a healthy machine, and in INVALID on an overloaded one unless the failure is definite', () => {
+test('a failed check gives the outcome FAIL, or INVALID if the machine was overloaded and the overload could have caused the failure', () => {
   expect(computeResult([PASSED], makeObservations([], [])).outcome).toBe('PASS');
   expect(computeResult([PASSED], makeObservations([], ['the process stalled'])).outcome).toBe('PASS');
   expect(computeResult([FAILED], makeObservations([], [])).outcome).toBe('FAIL');
@@ -52,7 +52,7 @@ test('an inconclusive assertion makes the outcome INVALID unless another asserti
   ).toEqual(['INVALID', 'INVALID', 'FAIL']);
 });
 
-test('a result describes each violation with its requirement, node, time and evidence datagrams', () => {
+test('a run result lists the requirement, node, time and supporting datagrams of each protocol violation', () => {
   const { reasons, violations, checkCounts } = computeResult([FAILED], makeObservations([VIOLATION], []));
   expect(reasons).toEqual(['G5: n1 sent no acknowledgments (1.500 s)', 'no messages lost: 90%']);
   expect(violations[0]?.evidence).toEqual([
@@ -101,7 +101,7 @@ test('every requirement that the traffic checker uses is defined in docs/referen
   expect(Object.keys(TRAFFIC_REQUIREMENTS).filter((name) => !text.includes(`- **${name}.**`))).toEqual([]);
 });
 
-test('a violation retains only the last eight evidence datagrams', () => {
+test('a protocol violation keeps only the last eight datagrams as evidence', () => {
   const violations = new Violations();
   const evidence = Array.from({ length: 20 }, (_, at) => ({ at, from: 0, to: 1, bytes: new Uint8Array() }));
   violations.add('G5', 1, 20, 'sent no acknowledgments', evidence);

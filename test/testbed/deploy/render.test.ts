@@ -192,7 +192,7 @@ function flagOf(set: Manifest, name: string): string | undefined {
     ?.slice(name.length + 2);
 }
 
-test('renderKubernetes passes all settings to the nodes, including settings of other strategies', () => {
+test('renderKubernetes passes all settings to the nodes, including settings that only other strategies use', () => {
   const [set] = setsOf('nodes: 2\ntopology: line\nstrategy: tree\nsettings: { coin: 0.8 }\n');
   const values = parseFlags(NODE_FLAGS, containerOf(set).args.slice(1), {});
   expect(parseNodeArguments(values)).toMatchObject({ strategy: 'tree', settings: { coin: 0.8 }, allowsAttach: true });

@@ -71,7 +71,7 @@ test('the convergence check waits for a paused node but not for a removed node',
   expect(isConverged()).toBe(true);
 });
 
-test('ConvergenceTarget ignores messages that were accepted before it was created', async () => {
+test('ConvergenceTarget ignores messages that nodes accepted before the target was created', async () => {
   const { engine } = await openLine();
   await engine.publish(0, 'early');
   expect(makeConvergenceCheck(engine, new ConvergenceTarget(engine))()).toBe(true);

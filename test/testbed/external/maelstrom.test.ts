@@ -86,7 +86,7 @@ describe('MaelstromInstance', () => {
     expect(n1.written).toEqual([message('n1')]);
   });
 
-  test('silently drops a message to a former neighbor', async () => {
+  test('MaelstromInstance silently drops a message that is addressed to a former neighbor', async () => {
     const { n1 } = await pair();
     isLinkDown = true;
     expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
@@ -141,7 +141,7 @@ function setOf(...texts: readonly (readonly [string, string])[]) {
 }
 
 describe('BroadcastSet', () => {
-  test('BroadcastSet reports a delivery only after a read reply, using the time at which the number first arrived', () => {
+  test('BroadcastSet reports a delivery only after a read reply confirms it, using the time at which the broadcast value first arrived', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a'], ['n3', 'b']);
     set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
     set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
@@ -151,7 +151,7 @@ describe('BroadcastSet', () => {
     expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
   });
 
-  test('BroadcastSet attributes a delivery to the most recent sender if no datagram contained the number', () => {
+  test('BroadcastSet attributes a delivery to the most recent sender if no datagram contained the broadcast value', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
     set.addReadReply(numbers, 150, 160);

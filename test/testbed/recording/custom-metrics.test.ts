@@ -11,7 +11,7 @@ function createCollector(): { readonly measures: CustomMetricCollector; readonly
   return { measures, clock };
 }
 
-test('a recorded metric value applies from its recording time until the next value', () => {
+test('a custom metric keeps its recorded value until the next value is recorded', () => {
   const { measures, clock } = createCollector();
   measures.record('n1', 'size', 4);
   clock.now = 10;
@@ -45,7 +45,7 @@ test('restarting the collector after the warm-up discards the samples and keeps 
   expect(measures.report()['size']?.curve).toEqual([0, 1].map((ms) => expect.objectContaining({ ms, mean: 4 })));
 });
 
-test('a crashed node has no metric values until it restarts with its state', () => {
+test('a crashed node has no custom metric values until it restarts with its state intact', () => {
   const { measures, clock } = createCollector();
   measures.record('n1', 'size', 4);
   measures.record('n2', 'size', 6);

@@ -45,20 +45,20 @@ function recordLine(): Recorder {
 }
 
 describe('buildReport', () => {
-  test('buildReport measures coverage from the time of publication and omits the time for a level that was never reached', () => {
+  test('buildReport measures the time from publication to each coverage level and omits levels that were never reached', () => {
     const { coverage, residue, deliveries, rumors } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
     expect(coverage).toContainEqual({ fraction: 0.5, ms: 20 });
     expect(coverage).toContainEqual({ fraction: 1, ms: undefined });
     expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
   });
 
-  test('buildReport excludes nodes that are down at the end from coverage and residue', () => {
+  test('buildReport excludes nodes that are down at the end of the run from the delivered and undelivered fractions', () => {
     const { coverage, residue } = buildReport(recordLine(), contextWith([0, 1, 2]));
     expect(coverage.at(-1)).toEqual({ fraction: 1, ms: 50 });
     expect(residue).toBe(0);
   });
 
-  test('buildReport reports completion only if every rumor was delivered, but always reports the last delivery and the mean delay', () => {
+  test('buildReport includes a completion time only if every rumor was delivered, but always includes the last delivery time and the mean delay', () => {
     const recorder = recordLine();
     recorder.onAccepted(400, 0, 'a', 2, NO_NODE);
     for (const node of [1, 2]) recorder.onAccepted(480, node, 'a', 2, 0);
@@ -77,7 +77,7 @@ describe('buildReport', () => {
     expect(curve.step * curve.fractions.length).toBeCloseTo(50);
   });
 
-  test('buildReport reports lower bounds on payloads, hops and time for the running nodes', () => {
+  test('buildReport computes lower bounds on the payload count, hop count and delivery time for the running nodes', () => {
     const recorder = recordLine();
     expect(buildReport(recorder, contextWith([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
     expect(buildReport(recorder, contextWith([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
@@ -96,7 +96,7 @@ describe('buildReport', () => {
     expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, strategy });
   });
 
-  test('buildReport counts datagrams with only duplicate rumors as redundant, but not lost datagrams', () => {
+  test('buildReport counts a datagram as redundant if it contains only duplicate rumors, but not if it was lost', () => {
     const recorder = recordLine();
     for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
     const { redundancy, packetsLost } = buildReport(recorder, contextWith([0, 1, 2, 3]));
@@ -147,7 +147,7 @@ describe('buildReport', () => {
     expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
   });
 
-  test('buildReport keeps the deliveries of a node that restarts with its state', () => {
+  test('buildReport keeps the deliveries of a node that restarts with its state intact', () => {
     const recorder = recordLine();
     recorder.onNodeChange(700, 2, 'restarted');
     expect(buildReport(recorder, contextWith([0, 1, 2])).residue).toBe(0);
@@ -218,7 +218,7 @@ describe('DeliveryTable', () => {
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 2]);
   });
 
-  test("DeliveryTable gives NaN hops if the sender's delivery is unknown, but keeps the hop count of a sender that lost its state", () => {
+  test('DeliveryTable returns a hop count of NaN if the delivery to the sender is unknown, but keeps the hop count of a sender that lost its state', () => {
     const recorder = recordLine();
     recorder.onAccepted(150, 3, 'a', 1, 4);
     expect(recorder.deliveryTable.get('a', 1).hops()[3]).toBeNaN();
@@ -261,7 +261,7 @@ describe('DeliveryTable', () => {
     expect(recorder.deliveryTable.published).toHaveLength(1);
   });
 
-  test('DeliveryTable includes nodes that joined later in the capacity check', () => {
+  test('DeliveryTable counts nodes that joined later toward its capacity', () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(0, 9_999_999, 'a', 1, 0);

@@ -31,7 +31,7 @@ function reachesCharts(file: string, follow: (edge: Import) => boolean): boolean
   return CHART_PACKAGES.some((name) => reached.has(name));
 }
 
-test('the CLI loads Plot only when it writes a page with charts', () => {
+test('the CLI loads the Observable Plot library only when it writes a page with charts', () => {
   const dynamicImports = Object.values(metafile.inputs).flatMap(({ imports }) => imports.filter(isDynamic));
   const entries = new Set([CLI, ...dynamicImports.map(({ path }) => path)]);
   expect([...entries].filter((file) => reachesCharts(file, (edge) => !isDynamic(edge))).sort()).toEqual([
@@ -42,7 +42,7 @@ test('the CLI loads Plot only when it writes a page with charts', () => {
   ]);
 });
 
-test.each(BROWSER_ENTRIES)('%s never imports Plot', (entry) => {
+test.each(BROWSER_ENTRIES)('%s never imports the Observable Plot library', (entry) => {
   expect(metafile.inputs).toHaveProperty([entry]);
   expect(reachesCharts(entry, () => true)).toBe(false);
 });

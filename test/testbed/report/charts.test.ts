@@ -187,7 +187,7 @@ describe('chart markup', () => {
     assertWellFormed(composeFigure('<b> & co', charts));
   });
 
-  test('a chart without data has no invalid coordinates and causes no Plot warnings', () => {
+  test('a chart without data has no invalid coordinates and causes no warnings from Observable Plot', () => {
     const empty = { times: [], mean: [] };
     const charts = [
       coverageChart(empty, 0),

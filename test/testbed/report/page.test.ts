@@ -178,7 +178,7 @@ test('the network map marks unreached nodes, and the deliveries CSV lists sender
   ]);
 });
 
-test("CSV latencies match the report's mean after a node loses its state, and omit nodes that are down", async () => {
+test("the latencies in the CSV file match the report's mean after a node loses its state, and exclude nodes that are down", async () => {
   const timeline: Scenario['timeline'] = [
     { at: 1_000, action: { do: 'crash', nodes: ['n2', 'n3'] } },
     { at: 2_000, action: { do: 'restart', nodes: ['n2'], memory: 'lost' } },
@@ -191,7 +191,7 @@ test("CSV latencies match the report's mean after a node loses its state, and om
   expect(mean(ages)).toBeCloseTo(report.meanDelay as number);
 });
 
-test("summary metrics match the report's coverage times, and a shorter run keeps its final coverage", async () => {
+test("the summary metrics match the report's coverage times, and a run that ends early keeps its final coverage", async () => {
   const [{ report }] = (
     await runScenario({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
   ).runs;

@@ -42,7 +42,7 @@ const strategy = {
   passRate: passRateOf(['FAIL']),
 } as unknown as StrategyRuns;
 
-test('formatResults prints a failure even if its text looks like a violation', () => {
+test('formatResults prints a failure message even if it looks like the description of a protocol violation', () => {
   const failures = ['G5: n2 has failed in its own words'];
   const reasons = [...failures, ...result.reasons.slice(1)];
   const failed: StrategyRuns = { ...strategy, runs: [{ ...run, result: { ...result, failures, reasons } }] };
@@ -80,7 +80,7 @@ test('the JUnit and HTML reports include the evidence for every violating node',
       expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
 });
 
-test('the JUnit report records errors instead of failures for an INVALID run', () => {
+test('the JUnit report contains errors instead of failures for a run whose outcome is INVALID', () => {
   const invalid = { ...run, result: { ...result, outcome: 'INVALID' as const } };
   expect(runsToJunit({ ...strategy, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
 });

@@ -75,7 +75,7 @@ describe('estimateMedian', () => {
     expect(estimateMedian([3, 1, 2, 5, 4])).toEqual({ value: 3, mean: 3, interval: undefined });
   });
 
-  test('estimateMedian treats runs that never reached the target as the slowest runs', () => {
+  test('estimateMedian treats runs that never reached the target coverage as the slowest runs', () => {
     const { value, interval } = estimateMedian([...upTo(20), ...new Array<number>(10).fill(Number.POSITIVE_INFINITY)]);
     expect([value, interval]).toEqual([15, { low: 10, high: Number.POSITIVE_INFINITY }]);
   });
@@ -107,7 +107,7 @@ test('a sweep performs the minimum number of runs even if the first results are 
   expect(runUntilPrecise(() => 100, 0.05)).toHaveLength(MIN_RUNS);
 });
 
-test('a sweep stops after the minimum number of runs if no run reaches the target', () => {
+test('a sweep stops after the minimum number of runs if no run reaches the target coverage', () => {
   expect(runUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(MIN_RUNS);
 });
 
@@ -135,7 +135,7 @@ const PARAMETERS = { loss: ['0', '5%', '20%'], strategy: ['tree', 'mongering'], 
 const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
 const count = (text: string, part: RegExp): number => text.match(part)?.length ?? 0;
 
-test('the sweep page maps three parameters to the x-axis, the series and the panels', () => {
+test('the sweep page maps three parameters to the x-axis, the chart lines and the chart panels', () => {
   const page = pageOf(PARAMETERS, (_, run) => runOf(100 + run));
   const pictures = SWEEP_METRICS.length * 2;
   expect(count(page, /<figure>/g)).toBe(pictures);
@@ -150,7 +150,7 @@ test('the sweep page loads no external resources and escapes names', () => {
   ).toBeNull();
 });
 
-test('the sweep page draws a hollow marker for a combination that never reaches the target', () => {
+test('the sweep page draws a hollow marker for a parameter combination that never reaches the target coverage', () => {
   const page = pageOf({ loss: ['0', '50%', '90%'] }, ([loss], run) =>
     runOf(loss === '90%' ? Number.POSITIVE_INFINITY : 100 + run),
   );
@@ -159,7 +159,7 @@ test('the sweep page draws a hollow marker for a combination that never reaches 
   expect(page.match(/NaN|Infinity/)).toBeNull();
 });
 
-test('the sweep page draws markers at the top edge if no run reaches the target', () => {
+test('the sweep page draws markers at the top of the chart if no run reaches the target coverage', () => {
   const heightsOf = (value: number) =>
     positionsOf(
       pageOf({ loss: ['0', '5%'] }, () => runOf(value)),
@@ -177,7 +177,7 @@ test('the sweep page shows the pass rate only if some runs failed', () => {
   expect(createRun('FAIL')).toContain('2 runs failed');
 });
 
-test('medians.csv has a row per combination with the median, confidence interval and mean', () => {
+test('medians.csv has one row per parameter combination, with the median, confidence interval and mean', () => {
   const [heads, first, ...others] = mediansCsv(mediansOf(sweepOf(PARAMETERS, (_, run) => runOf(run), 20)))
     .trim()
     .split('\n')
@@ -201,7 +201,7 @@ test('medians.csv has a row per combination with the median, confidence interval
 const parameters = (...all: readonly (readonly string[])[]) =>
   all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: toCsvCells(values).cells }));
 
-test('layOutCharts puts the parameter with the most values on the x-axis and uses the next for the series', () => {
+test('layOutCharts puts the parameter with the most values on the x-axis and draws one line per value of the next parameter', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({
     across: 2,
     lines: 1,
@@ -226,7 +226,7 @@ test.each([
   [['0', '5%', '0.2'], 0.25],
   [['500 ms', '600 ms', '1 s'], 0.2],
   [['10', '100', '10000'], 1 / 3],
-])('the sweep page positions the values %j by their magnitude', (values, fraction) => {
+])('the sweep page places the parameter values %j on the axis according to their magnitude', (values, fraction) => {
   const page = pageOf({ value: values }, () => runOf(100));
   const [low, middle, high] = positionsOf(page, '.median > *').map(({ x }) => x) as [number, number, number];
   expect((middle - low) / (high - low)).toBeCloseTo(fraction);

@@ -105,7 +105,7 @@ test('the live display draws ten frames per second and closes the screen when it
 });
 
 describe('SVG recording', () => {
-  test('framesToTimedSpans returns spans from which every frame can be reconstructed', () => {
+  test('framesToTimedSpans returns text spans from which every terminal frame can be reconstructed', () => {
     fc.assert(
       fc.property(frames, (sequence) => {
         const found = framesToTimedSpans(
@@ -125,7 +125,7 @@ describe('SVG recording', () => {
     );
   });
 
-  test('framesToTimedSpans returns an unchanged span only once', () => {
+  test('framesToTimedSpans returns a text span only once if it stays the same across frames', () => {
     const sequence = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
     expect(framesToTimedSpans(sequence, 60)).toEqual([
       { row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 },
@@ -212,7 +212,7 @@ describe('drawBoard', () => {
     expect(columnOf(200)).toBe(columnOf(120));
   });
 
-  test('drawBoard alternates the style of node names that have no space between them', () => {
+  test('drawBoard alternates the text style of adjacent node names if there is no room for a space between them', () => {
     const line = drawBoard(new DeliveryBoard(names(12)), SCENE, 0, SIZE)[4] ?? [];
     const styleOf = (name: string) => line.find(({ text }) => text === name)?.style;
     expect(plainText(line)).toContain('n10n11n12');
@@ -262,7 +262,7 @@ describe('drawBoard', () => {
     }
   });
 
-  test('drawBoard draws a progress bar per rumor if there are too many nodes for columns', () => {
+  test('drawBoard draws one progress bar per rumor if there are too many nodes to give each its own column', () => {
     const board = new DeliveryBoard(names(100));
     for (let node = 0; node < 50; node++) board.record(node, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, SCENE, 10, SIZE));

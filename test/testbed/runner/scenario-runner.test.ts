@@ -79,7 +79,7 @@ timeline:
     },
   );
 
-  test('deliveredFraction includes nodes that exited unexpectedly but not nodes that the timeline crashed', async () => {
+  test('deliveredFraction includes nodes that exited unexpectedly but not nodes that were scheduled to crash', async () => {
     let messageCount = 0;
     const respond = (event: ProgramEvent): ProgramResponse => {
       if (event.event !== 'send') return { actions: [], lines: [] };
@@ -192,7 +192,7 @@ const scenarioOf = (topology: string, strategy = 'simple') =>
   );
 
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
-  'openNetwork accepts simple mode in a topology in which forwarding terminates: %s',
+  'openNetwork accepts simple broadcast mode in a topology in which messages cannot circulate forever: %s',
   async (topology) => {
     const { report } = await runScenarioOnce(scenarioOf(topology));
     expect(report.traffic.find(({ kind }) => kind === 'simple')?.packets).toBeGreaterThan(0);
@@ -204,12 +204,15 @@ test.each([
   'complete',
   '[[a, b], [b, c], [c, a], [c, d], [d, e]]',
   '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
-])('openNetwork rejects simple mode in a topology in which messages would circulate forever: %s', async (topology) => {
-  expect((await captureAsyncError(openNetwork(scenarioOf(topology)))).message).toMatch(
-    /^cannot use simple mode with this topology because messages would multiply forever/,
-  );
-  await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
-});
+])(
+  'openNetwork rejects simple broadcast mode in a topology in which messages would circulate forever: %s',
+  async (topology) => {
+    expect((await captureAsyncError(openNetwork(scenarioOf(topology)))).message).toMatch(
+      /^cannot use simple mode with this topology because messages would multiply forever/,
+    );
+    await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
+  },
+);
 
 /** A network with two disconnected components. Node names start with "a" in one component and with "b" in the other. */
 const FILE = `
@@ -257,13 +260,16 @@ describe('independence of random sequences', async () => {
     ['a workload', '  - { from: [a1], poisson: 300 ms }\n', ''],
     ['churn', '  - { crashes: { every: 1 s, downtime: 200 ms }, nodes: [a3], until: 5 s }\n', ''],
     ['a link', '[a2, a3], ', ''],
-  ])('removing %s from one component does not change the traffic in the other', async (_name, part, instead) => {
-    expect(FILE).toContain(part);
-    expect(datagrams.length).toBeGreaterThan(500);
-    expect(await datagramsAmongB(FILE.replace(part, instead))).toEqual(datagrams);
-  });
+  ])(
+    'removing %s from one connected component of the network does not change the traffic in the other',
+    async (_name, part, instead) => {
+      expect(FILE).toContain(part);
+      expect(datagrams.length).toBeGreaterThan(500);
+      expect(await datagramsAmongB(FILE.replace(part, instead))).toEqual(datagrams);
+    },
+  );
 
-  test("removing the first node does not change the other component's traffic, although node indexes shift", async () => {
+  test('removing the first node does not change the traffic in another connected component, even though node indexes shift', async () => {
     const few = FILE.replace('[a1, a2, a3, b1', '[a2, a3, b1')
       .replace('[a1, a2], ', '')
       .replaceAll(/.*\[a1\].*\n/g, '');
@@ -285,7 +291,7 @@ describe('NodePicker', () => {
       expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
   });
 
-  test('crashing or removing a node changes only the NodePicker results that had selected that node', () => {
+  test("crashing or removing a node changes NodePicker's choice only in cases where it had picked that node", () => {
     const drawn = draws(NAMES);
     const others = drawn.filter((each) => each !== 'n2');
     for (const fewer of [draws(NAMES, ['n2']), draws(NAMES.toSpliced(1, 1))]) {

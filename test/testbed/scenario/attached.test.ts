@@ -20,7 +20,7 @@ test('checkAttached reports nodes that are missing from the node list, including
   );
 });
 
-test('checkAttached rejects a slow fault that limits the packet rate', () => {
+test('checkAttached rejects a "slow" fault that limits the packet rate', () => {
   const slow = {
     on: { links: 'all' },
     fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 },
@@ -46,7 +46,7 @@ test('parseNodeList reads node addresses and lets per-node credentials override 
   ]);
 });
 
-test('the attach key selects the attached engine and resolves credential paths relative to the node list', () => {
+test('a network file\'s "attach" key selects the attached engine and resolves credential paths relative to the node list file', () => {
   const { engine, attached } = parseNetworkFile(
     '{ nodes: 2, topology: line, attach: lab/nodes.yaml }',
     'file',

@@ -48,7 +48,7 @@ describe('link rules', () => {
     expect(Math.max(...delays)).toBe(109);
   });
 
-  test('the delay and bandwidth of a link apply in both directions, also when converted to faults', () => {
+  test('the delay and bandwidth of a link apply in both directions, even after they are converted to faults', () => {
     const link = { ends: ['a', 'b'], delay: 20, bytesPerSecond: 10_000 } as const;
     const own = new PerLinkBehavior([link], ['a', 'b', 'c'], new ActiveFaults(new Random(1), ['a', 'b', 'c']));
     const faults = new ActiveFaults(new Random(1), ['a', 'b', 'c'], faultsOfLink(link));
@@ -91,7 +91,7 @@ describe('non-uniform delays', () => {
     }
   });
 
-  test('normal delays have the configured mean and standard deviation and are non-negative integers', () => {
+  test('normally distributed delays are non-negative integers with the configured mean and standard deviation', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'normal', mean: 80, jitter: 15 }, new Random(3)),
       100_000,
@@ -106,7 +106,7 @@ describe('non-uniform delays', () => {
     ).toBe(true);
   });
 
-  test('exponential delays have the configured minimum and mean', () => {
+  test('exponentially distributed delays have the configured minimum and mean', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'exponential', min: 20, scale: 50 }, new Random(4)),
       100_000,
@@ -129,9 +129,12 @@ describe('threefry', () => {
     [0x0000_0000, 0x0000_0000, 0x0000_0000, 0x0000_0000, 0x8bd5_0731],
     [0xffff_ffff, 0xffff_ffff, 0xffff_ffff, 0xffff_ffff, 0x2d17_272c],
     [0x243f_6a88, 0x85a3_08d3, 0x1319_8a2e, 0x0370_7344, 0xf27d_669e],
-  ])('threefry matches the published test vector for the counter %i, %i', (counter0, counter1, key0, key1, word) => {
-    expect(threefry(key0, key1, counter0, counter1) >>> 0).toBe(word);
-  });
+  ])(
+    'the Threefry random number generator matches the published test vector for the counter %i, %i',
+    (counter0, counter1, key0, key1, word) => {
+      expect(threefry(key0, key1, counter0, counter1) >>> 0).toBe(word);
+    },
+  );
 });
 
 describe('LinkRandom', () => {
@@ -194,12 +197,15 @@ describe('LinkRandom', () => {
     ['the same datagram on the next link', first.slice(0, -1), first.slice(1)],
     ['the same datagram of the next sender', first.slice(0, -NODES), first.slice(NODES)],
     ['another fault on the same datagram', first, second],
-  ])('the random number of a datagram is independent of the number for %s', (_name, links, others) => {
-    const [a, b] = [links.flat(), others.flat()];
-    expect(correlation(a, b)).toBeLessThan(4.5);
-    const cells = a.map((each, at) => 32 * Math.floor(32 * each) + Math.floor(32 * (b[at] as number)));
-    expect(chiSquaredScore(cells, 1_024)).toBeLessThan(4.5);
-  });
+  ])(
+    'the random number generated for a datagram is independent of the one generated for %s',
+    (_name, links, others) => {
+      const [a, b] = [links.flat(), others.flat()];
+      expect(correlation(a, b)).toBeLessThan(4.5);
+      const cells = a.map((each, at) => 32 * Math.floor(32 * each) + Math.floor(32 * (b[at] as number)));
+      expect(chiSquaredScore(cells, 1_024)).toBeLessThan(4.5);
+    },
+  );
 
   test('the number of losses per link has the variance of a binomial distribution', () => {
     const lost = first.map((link) => link.filter((each) => each < 0.2).length);

@@ -54,13 +54,13 @@ describe('planTimeline', () => {
     ]);
   });
 
-  test('planTimeline expands a pattern into the nodes that exist at the time of the entry', () => {
+  test('planTimeline expands a name pattern into the matching nodes that exist at the time of the timeline entry', () => {
     const planned = planTimeline([on(1, 'remove', 'n1'), add(2, 'n4', 'm*'), on(3, 'crash', 'n?')], START);
     expect(planned.at(-1)?.action).toEqual({ do: 'crash', nodes: ['n2', 'n3', 'n4'] });
     expect(planned[1]?.action).toEqual({ do: 'add', name: 'n4', neighbors: ['m1'] });
   });
 
-  test('planTimeline resolves a percentage into distinct random nodes whose state allows the action', () => {
+  test('planTimeline turns a percentage into a random set of distinct nodes whose state allows the action', () => {
     const names = Array.from({ length: 10 }, (_, at) => `n${at}`);
     const planned = (seed: number) => {
       const random = new Random(seed);
@@ -90,7 +90,7 @@ describe('planTimeline', () => {
     expect(planned(2)).not.toEqual(planned(1));
   });
 
-  test('planTimeline gives every fault an ID and schedules a heal at the end of its duration', () => {
+  test('planTimeline gives every fault an ID and schedules it to be healed at the end of its duration', () => {
     const planned = planTimeline(
       [fault(10, undefined, 5), fault(15, 'again', 5), heal(16, 'again'), fault(17, 'again')],
       START,

@@ -40,7 +40,7 @@ test("a random node selection is determined by the network's seed", async () => 
   expect(other).not.toEqual(one);
 });
 
-test('Explain reports crashed nodes, packet loss, rumors in flight and the next anti-entropy round', async () => {
+test('the Explain RPC reports crashed nodes, packet loss, rumors in flight and the next anti-entropy round', async () => {
   const { networks, node } = await startTestNetwork('line', 4, { settings: { startupStatusPeers: 0 } });
   await networks.addFaults({
     faults: [{ id: 'bad', kind: { $case: 'loss', value: 0.999 }, selection: { senders: { names: ['n1'] } } }],

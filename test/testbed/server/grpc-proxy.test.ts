@@ -89,14 +89,14 @@ test('the proxy forwards deadlines, so a remote node reports missing rumors befo
   expect(error?.metadata.get('grpc-status-details-bin')).toHaveLength(1);
 });
 
-test('a remote node shares nothing if the client disconnects during an upload', async () => {
+test('a remote node does not share a file if the client disconnects during the upload', async () => {
   const { address, node } = await startRemoteNodes();
   for (let attempt = 0; attempt < 4; attempt++)
     await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test('a remote node shares nothing if the client cancels an upload', async () => {
+test('a remote node does not share a file if the client cancels the upload', async () => {
   const { node } = await startRemoteNodes();
   for (let attempt = 0; attempt < 5; attempt++) {
     const leaving = new AbortController();
@@ -128,7 +128,7 @@ test('the proxy forwards health checks, and fails streams with CLOSED when the n
   expect(await node('n2').getNode({})).toMatchObject({ node: { name: 'n2' } });
 });
 
-test('AwaitConverged includes a message that a remote node published but the engine has not observed yet', async () => {
+test('AwaitConverged also waits for a message that a remote node has published but the engine has not observed yet', async () => {
   let isReported = false;
   const { node, networks } = await startRemoteNodes((engine) => {
     const [vector, nextId] = [engine.vector.bind(engine), engine.nextId.bind(engine)];
@@ -145,7 +145,7 @@ test('AwaitConverged includes a message that a remote node published but the eng
   expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
 
-test('messages from a remote node get a new epoch when IDs are reused after all nodes lose their state', async () => {
+test("a remote node's messages get a new epoch number if rumor IDs are reused after all nodes lose their state", async () => {
   const { node, networks } = await startRemoteNodes();
   const epochs = async (): Promise<unknown[]> => {
     await node('n1').sendMessage({ text: 'a' });

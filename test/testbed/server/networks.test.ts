@@ -138,7 +138,7 @@ test('nodes can be crashed, restarted with or without state, paused, resumed, ad
   expect(await messageCount('late')).toBe(1);
 });
 
-test('a node selection with a count samples only the nodes whose state allows the command', async () => {
+test('a request for a number of random nodes picks only nodes whose state allows the command', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const crashed = [];
   for (let time = 0; time < 3; time++)
@@ -230,7 +230,7 @@ test('virtual time advances automatically after SetSpeed', async () => {
   expect((await networks.getNetwork({})).network?.speed).toBe(1_000);
 });
 
-test('a wait fails with CLOSED when its network is deleted, and ends when its call is canceled', async () => {
+test('a waiting call fails with CLOSED when its network is deleted, and stops waiting when it is canceled', async () => {
   const { networks, node, internalErrors } = await startTestNetwork('line', 2);
   const leaving = new AbortController();
   await networks.setSpeed({ speed: 1 });
@@ -394,7 +394,7 @@ test('an uploaded strategy disseminates messages, and its files are deleted with
   expect(sent()).toEqual([]);
 });
 
-test('Explain lists only the lost rumor, not later ones, if the strategy accepts rumors in any order', async () => {
+test('the Explain RPC lists only the lost rumor as missing, not later rumors, if the strategy accepts rumors in any order', async () => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
   const files = { '../strategies/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
   await networks.createNetwork({

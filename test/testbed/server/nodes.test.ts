@@ -32,7 +32,7 @@ test('a call with a missing or unknown node name fails with a helpful message', 
   });
 });
 
-test('a health check refers to the named node, or to the server if no node is named', async () => {
+test('a health check reports the status of the named node, or of the server if no node is named', async () => {
   const { networks, channel } = await startTestNetwork('line', 2);
   const health = createClient(HealthDefinition, channel);
   const named = { metadata: Metadata({ 'peerster-node': 'n1' }) };
@@ -66,7 +66,7 @@ test('calls to a crashed or paused node fail with CLOSED, and a watch can resume
   });
 });
 
-test('non-ASCII node and network names are percent-encoded in gRPC metadata and may be raw in HTTP headers', async () => {
+test('non-ASCII node and network names are percent-encoded in gRPC metadata and may be sent unencoded in HTTP headers', async () => {
   const { address, networks, nodes } = await startTestServer({ page: 'none' });
   await networks.createNetwork({
     name: 'Städte',
@@ -103,7 +103,7 @@ test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
 ])(
-  'notable output lines are retained longer than routine lines and show neighbor names (%s engine)',
+  'the server retains important output lines longer than routine ones and shows neighbor names in them (%s engine)',
   async (_, engine) => {
     const { networks, node } = await startTestNetwork('line', 3, {
       engine,

@@ -72,7 +72,7 @@ test('ListMessages for all nodes advances virtual time only until the next unrea
   expect(times[0]).toEqual(toDuration(1_000));
 });
 
-test('a watch of all nodes sends progress when it skips duplicate messages, so that virtual time can advance', async () => {
+test('a watch of all nodes sends a progress update when it skips duplicate messages, so that virtual time can advance', async () => {
   const { node, networks } = await startTestNetwork('ring', 3);
   const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
@@ -92,7 +92,7 @@ test('a watch of all nodes sends progress when it skips duplicate messages, so t
   await responses.return?.();
 });
 
-test('a watch of all nodes follows crashes, restarts and new nodes without repeating messages', async () => {
+test('a watch of all nodes continues across crashes, restarts and node additions without repeating messages', async () => {
   const { node, networks } = await startTestServer();
   await networks.createNetwork(networkRequest('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL }));
   const stream = stepReader(node('*').watchRumors({}));
@@ -129,7 +129,7 @@ test.each([
   [NodeMemory.NODE_MEMORY_LOST, 30_000],
   [NodeMemory.NODE_MEMORY_KEPT, 0],
 ])(
-  'a node that was down when the watch started delivers only new messages (memory %s, after %s ms)',
+  'a watch receives only new messages from a node that was down when the watch started (memory %s, after %s ms)',
   async (memory, later) => {
     const { node, networks } = await startTestNetwork('line', 3);
     const n3 = { names: ['n3'], all: false };
@@ -168,7 +168,7 @@ test.each(['up', 'down'])(
   },
 );
 
-test('networks that are created in quick succession under one name have distinct epochs', async () => {
+test('networks that are created in quick succession with the same name have distinct epoch numbers', async () => {
   const { node, networks } = await startTestServer();
   const keys = new Set<string>();
   for (const text of ['first', 'second', 'third']) {
@@ -262,7 +262,7 @@ test('an unresponsive node does not block a watch of all nodes, and its later me
   expect(deliveries(await collect(watch, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
 });
 
-test('the pseudo-node * rejects SendMessage and the resume tokens of other watches', async () => {
+test('the wildcard node name "*" cannot be used with SendMessage or with a resume token from another watch', async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
@@ -347,7 +347,7 @@ test('no message crosses a partition or reaches a crashed node while a network i
   expect((await second.node('n4').listMessages({})).messages).toEqual([]);
 });
 
-test('a snapshot includes expired faults, nodes that a timeline added, and nodes that shut down', async () => {
+test('a saved network snapshot reflects expired faults, nodes added by a timeline, and nodes that have shut down', async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
@@ -412,7 +412,7 @@ test('deleting a network cancels its creation, and its name can be reused once t
   expect(network?.nodeCount).toBe(30);
 });
 
-test('open_existing returns an existing network only if the options match', async () => {
+test('CreateNetwork with open_existing returns an existing network only if the options match', async () => {
   const { networks } = await startTestServer();
   const request = {
     name: 'board',
@@ -434,7 +434,7 @@ test('open_existing returns an existing network only if the options match', asyn
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
 });
 
-test('open_existing warns if it creates an empty network or one that will not fully survive a server restart', async () => {
+test('CreateNetwork with open_existing warns if it creates an empty network or one that will not fully survive a server restart', async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const open = async (name: string, overrides: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, overrides) })).notes;
@@ -473,7 +473,7 @@ test('the server reports a network that it cannot restore, reserves its name and
   expect(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')).toBe('{');
 });
 
-test('a change takes effect even if saving fails, and is saved when the directory is writable again', async () => {
+test('a change to a network takes effect even if saving it fails, and is saved once the directory is writable again', async () => {
   const dataDirectory = newDirectory();
   const board = join(dataDirectory, 'board');
   const { networks } = await startTestServer({ dataDirectory });

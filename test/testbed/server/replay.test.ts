@@ -129,7 +129,7 @@ test('faults from AddFaults, timelines and the network file get distinct IDs and
 });
 
 test.each([false, true])(
-  'a scheduled fault ends before its successor starts, even at a fractional time (defer_validation: %s)',
+  'a scheduled fault ends before the next fault starts, even at a fractional time (defer_validation: %s)',
   async (deferValidation) => {
     const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
     const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: toDuration(100) } as const;
@@ -141,7 +141,7 @@ test.each([false, true])(
   },
 );
 
-test('a scheduled heal applies only to the faults that existed when the timeline was submitted', async () => {
+test('a scheduled heal action applies only to the faults that existed when the timeline was submitted', async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const loss = (id: string, ms?: number) => ({
     id,
@@ -166,7 +166,7 @@ test('a scheduled heal applies only to the faults that existed when the timeline
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
-test('a replay runs a command after a workload message that was triggered by a zero-length Advance at time 0', async () => {
+test('if a zero-length Advance call publishes a workload message at time 0, a replay runs the next command after that message', async () => {
   const { networks } = await startTestServer();
   const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
@@ -189,7 +189,7 @@ test('the end of a scheduled fault does not heal a later fault that reuses its I
   await expectReplayMatches(networks);
 });
 
-test('Advance does not overshoot when a scheduled message has to wait for its node', async () => {
+test('Advance does not go past the requested time if a scheduled message has to wait for its node', async () => {
   const { networks } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') },
@@ -249,7 +249,7 @@ test('a replay runs a command after a message that was scheduled for the same mi
 test.each<[string, Partial<CreateNetworkRequest>]>([
   ['nodes with storage', networkRequest('regular:4', 8, { storage: true })],
   ['external programs', externalLineRequest(STDIO_NODE)],
-])('a replay records a message once, at its publication time, for %s', async (_name, request) => {
+])('a replay contains a retried message only once, at its publication time, for %s', async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork({ ...request, digest: true });
   await networks.advance({ duration: toDuration(100) });
@@ -272,7 +272,7 @@ test('GetReplay lists the operations that it cannot reproduce', async () => {
   expect((await networks.getReplay({})).omitted).toEqual(['a call to addPeer on n1', 'a private message from n1']);
 });
 
-test('GetReplay reports that it omits the program of an added node', async () => {
+test('GetReplay reports that the replay omits the external program of a node that was added later', async () => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork(externalLineRequest(STDIO_NODE));
   await networks.addNodes({ nodes: [{ name: 'own', program: STDIO_NODE }] });

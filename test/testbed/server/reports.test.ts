@@ -35,7 +35,7 @@ function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   }
 }
 
-test("GetRumor reports each node's sender, arrival time and earliest possible arrival time", async () => {
+test('GetRumor reports which neighbor sent the rumor to each node, when it arrived and the earliest it could have arrived', async () => {
   const { networks, node } = await startTestServer();
   const delay = {
     distribution: { $case: 'uniform', value: { min: toDuration(20.5), max: toDuration(50.25) } },
@@ -54,7 +54,7 @@ test("GetRumor reports each node's sender, arrival time and earliest possible ar
   expect(Math.max(...arrivals.map(({ earliestTime }) => fromDuration(earliestTime)))).toBeGreaterThan(1_234 + 40);
 });
 
-test('GetRumor gives no earliest time for an unreachable node and omits removed nodes', async () => {
+test('GetRumor reports no earliest possible arrival time for an unreachable node and omits removed nodes', async () => {
   const { networks, node } = await startTestNetwork('line', 4);
   await networks.removeLinks({ links: [{ a: 'n2', b: 'n3' }] });
   await networks.removeNodes({ nodes: { names: ['n4'] } });
@@ -70,7 +70,7 @@ test('GetRumor gives no earliest time for an unreachable node and omits removed 
   ]);
 });
 
-test('ListRumors pages are newest first and stay stable while new rumors are published', async () => {
+test('ListRumors returns the newest rumors first, and its pages stay stable while new rumors are published', async () => {
   const { networks, node } = await startTestNetwork('ring', 5);
   for (let i = 1; i <= 5; i++) await node(`n${i}`).sendMessage({ text: `text ${i}` });
   const texts: string[] = [];
@@ -91,7 +91,7 @@ test('ListRumors pages are newest first and stay stable while new rumors are pub
   ]);
 });
 
-test('GetRumor records a message that was published during the warm-up', async () => {
+test("GetRumor reports the arrival times of a message that was published during the network's warm-up period", async () => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
@@ -233,7 +233,7 @@ test('server metrics aggregate all networks, including deleted ones', async () =
   expect(valueOf(later, 'grpc_server_handled_total', { grpc_method: 'SendMessage', grpc_code: 'OK' })).toBe(1);
 });
 
-test("counter metrics do not decrease when a network's warm-up ends", async () => {
+test("counter metrics do not decrease when a network's warm-up period ends", async () => {
   const { networks, scrape } = await startObserved();
   await networks.createNetwork({ shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nwarmUp: 1 s\n' } });
   const counts: number[] = [];
@@ -245,7 +245,7 @@ test("counter metrics do not decrease when a network's warm-up ends", async () =
   expect(counts[1]).toBeGreaterThanOrEqual(counts[0] as number);
 });
 
-test('the number of metric series does not grow with the number of networks or nodes', async () => {
+test('the number of metric time series does not grow with the number of networks or nodes', async () => {
   const { networks, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 3));
   await networks.deleteNetwork({ network: 'net1' });
@@ -254,7 +254,7 @@ test('the number of metric series does not grow with the number of networks or n
   expect(countSeries(await scrape())).toBe(before);
 });
 
-test('a network server is live and ready immediately after it starts', async () => {
+test('a network server passes its liveness and readiness checks immediately after it starts', async () => {
   const server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false, metrics: FREE_PORT });
   const ask = async (path: string): Promise<number> => (await fetch(new URL(path, server.metricsUrl))).status;
   expect([await ask('/livez'), await ask('/readyz')]).toEqual([200, 200]);

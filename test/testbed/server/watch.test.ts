@@ -55,7 +55,7 @@ test('WatchNetwork streams delivery, node, link and fault events in order', asyn
   ]);
 });
 
-test('a watch from the beginning sends an empty batch once it has caught up', async () => {
+test('a watch that starts from the first event sends an empty batch once it has caught up', async () => {
   const { networks } = await startTestNetwork('line', 2);
   const fromNow = new AbortController();
   await stepReader(networks.watchNetwork({}, { signal: fromNow.signal })).next();
@@ -116,7 +116,7 @@ test('WatchNetwork filters packets and traces by node and by kind', async () => 
   });
 });
 
-test('a slow watcher receives a missed event count, and an expired resume token is rejected', async () => {
+test('WatchNetwork tells a slow client how many events it missed, and rejects an expired resume token', async () => {
   const { networks } = await startTestNetwork('complete', 60);
   const all = stepReader(networks.watchNetwork({}));
   const { resumeToken } = await all.next();

@@ -65,7 +65,7 @@ describe('custom strategies', () => {
     expect(report.traffic.find(({ kind }) => kind === 'rumor')?.packets).toBeLessThanOrEqual(2 * 12 - 11);
   });
 
-  test('a custom strategy on real sockets is checked against the general requirements but not the mongering requirements', async () => {
+  test('a custom strategy on real sockets is checked against the general protocol requirements but not those specific to rumor mongering', async () => {
     const { result } = await run(FLOOD, {
       engine: 'local',
       settings: { antiEntropy: 200 },

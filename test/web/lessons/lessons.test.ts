@@ -114,7 +114,7 @@ test('the introductory lesson advances as rumors spread and a link is cut and he
   expect(driver.runner.isFinished).toBe(true);
 });
 
-test('the random spreading lesson reports that the rumor missed some nodes', async () => {
+test('the lesson on random spreading reports that the rumor missed some nodes', async () => {
   const driver = await LessonDriver.start(LESSONS[0] as Lesson);
   await driver.answer('All 20');
   driver.model.isWatched = false; // Simulate a hidden tab.
@@ -142,7 +142,7 @@ test('the recovery lesson ends when the restarted node gets its message back', a
   await driver.advanceUntil('Her neighbors sent her own message back');
 });
 
-test('the traffic lesson compares three trials and deletes their networks', async () => {
+test('the lesson on traffic compares three trial runs and then deletes their networks', async () => {
   const driver = await LessonDriver.start(LESSONS[3] as Lesson);
   await driver.advanceUntil('How often should they compare?');
   const shown = driver.model.rumors.newest[0]?.countReplicas(driver.model.changes.states, driver.model.now);
@@ -154,7 +154,7 @@ test('the traffic lesson compares three trials and deletes their networks', asyn
   await expect(driver.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
 
-test('the lying node lesson ends when the user selects the node that alters messages', async () => {
+test('the lesson about a lying node ends when the user selects the node that alters messages', async () => {
   const driver = await LessonDriver.start(LESSONS[4] as Lesson);
   await driver.runner.findAlteredRumors();
   const { rumor, isOriginal } = driver.textComparison.value as TextComparison;

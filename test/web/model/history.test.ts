@@ -186,7 +186,7 @@ describe('PacketHistory.inFlight', () => {
     expect(timesIn(fill(100, 1), fill(100, 1).inFlight(50, 0))).toEqual([40, 41, 42, 43, 44, 45, 46, 47, 48, 49]);
   });
 
-  test('inFlight returns two ranges if the ring buffer wraps around', () => {
+  test('PacketHistory.inFlight returns two index ranges if the ring buffer wraps around', () => {
     const history = fill(OVERFLOW_COUNT, 1);
     const [wrap] = [history.data.length / FLOATS_PER_PACKET];
     const begin = Math.floor(OVERFLOW_COUNT / wrap) * wrap;
@@ -196,7 +196,7 @@ describe('PacketHistory.inFlight', () => {
     );
   });
 
-  test('inFlight includes zero-delay packets for the minimum display duration', () => {
+  test('PacketHistory.inFlight keeps packets with zero delay visible for the minimum display duration', () => {
     const history = fill(100, 1, { duration: 0 });
     expect(timesIn(history, history.inFlight(50, 3))).toEqual([47, 48, 49]);
   });
@@ -216,7 +216,7 @@ test('PacketHistory keeps recent send times accurate to 0.5 ms after a day', () 
   expect(Math.max(...errors)).toBeLessThanOrEqual(0.5);
 });
 
-test("PacketHistory encodes a packet's color and loss flag in one number", () => {
+test("PacketHistory encodes a packet's color and whether it was lost in a single number", () => {
   const history = new PacketHistory();
   history.add(packet(0, { color: 'file' }));
   history.add(packet(0, { color: 'file', isLost: true }));

@@ -294,7 +294,7 @@ describe('NetworkWatcher', () => {
     });
   });
 
-  test('NetworkWatcher reports that the network was deleted and then replaced', async () => {
+  test('NetworkWatcher reports when its network is deleted and when a new network replaces it', async () => {
     const server = new FakeServer();
     await withWatcher(server, async (page) => {
       await page.settle();

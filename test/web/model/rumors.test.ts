@@ -98,7 +98,7 @@ function toSummary(origin: string, id: number, more: { readonly replicaCount?: n
 }
 
 describe('coverageOf and describeCoverage', () => {
-  test('coverageOf returns the fraction of running nodes reached at each arrival time', () => {
+  test('coverageOf returns the fraction of running nodes that have the rumor at each arrival time', () => {
     expect(coverageOf(spread(), UP)).toEqual({
       nodes: 4,
       others: 1,

@@ -20,7 +20,7 @@ function stepsOf(times: readonly number[]): number[] {
 }
 
 describe('Playback in live mode', () => {
-  test('live playback advances smoothly even if clock reports are delayed', () => {
+  test("live playback advances smoothly even if the server's clock updates are delayed", () => {
     const playback = new Playback();
     const delays = [0, 90, 20, 140, 60, 0, 110, 30];
     const times = delays.flatMap((delay, second) => {
@@ -49,7 +49,7 @@ describe('Playback in live mode', () => {
     expect(runFrames(playback, 1_000).at(-1)).toBeGreaterThan(8_000);
   });
 
-  test('live playback stops when clock reports stop and catches up when they resume', () => {
+  test("live playback stops when the server's clock updates stop, and catches up when they resume", () => {
     const playback = new Playback();
     playback.onTime(1_000, 1);
     const silent = runFrames(playback, 10_000);
@@ -58,7 +58,7 @@ describe('Playback in live mode', () => {
     expect(runFrames(playback, 100).at(-1)).toBeGreaterThan(59_000);
   });
 
-  test("live playback animates a manual step over a fixed duration, regardless of the step's length", () => {
+  test('live playback animates a manual time step over a fixed duration, regardless of the size of the step', () => {
     for (const length of [10, 3_600_000]) {
       const playback = new Playback();
       playback.onTime(1_000, 0);

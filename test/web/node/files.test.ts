@@ -64,7 +64,7 @@ describe('file rows and search results', () => {
     });
   }
 
-  test("addMatch merges matches for the same file and keeps only each node's latest match", () => {
+  test('addMatch merges search results for the same file and keeps only the latest result from each node', () => {
     const files = [match('bob', [1]), match('cid', [1, 2, 3]), match('bob', [1, 2])].reduce(
       addMatch,
       [] as readonly FoundFile[],
@@ -74,7 +74,7 @@ describe('file rows and search results', () => {
     expect(describeAvailability(files[0] as FoundFile)).toBe('complete on cid; 2 of 3 chunks on bob');
   });
 
-  test('isAvailable returns true only if every chunk exists on some node', () => {
+  test('isAvailable returns true only if every chunk of the file exists on some node', () => {
     const [half] = addMatch([], match('bob', [1, 2]));
     const [whole] = addMatch([half as FoundFile], match('cid', [3]));
     expect([isAvailable(half as FoundFile), isAvailable(whole as FoundFile)]).toEqual([false, true]);
@@ -261,7 +261,7 @@ describe('Downloads', () => {
     expect([attempts, downloads.all.value]).toEqual([2, []]);
   });
 
-  test('Downloads can cancel a waiting download', async () => {
+  test('Downloads can cancel a download that is waiting in the queue', async () => {
     const { downloads, canceled } = downloadsOf(async function* (name, signal) {
       yield STARTED;
       if (name === 'first') await new Promise((resolve) => signal.addEventListener('abort', resolve));

@@ -141,7 +141,7 @@ describe('Conversation', () => {
     expect(conversation.unread).toBe(1);
   });
 
-  test("Conversation treats messages before the node's own reply as read", () => {
+  test("Conversation marks all messages that precede the node's own reply as read", () => {
     const conversation = new Conversation('bob', OWNER);
     for (const next of [message(1), message(2, 'ann'), message(3)]) conversation.onNew(next);
     expect(conversation.unread).toBe(1);
@@ -164,7 +164,7 @@ describe('Inbox', () => {
     return log;
   }
 
-  test('Inbox groups private messages by partner, with the most recent conversation first', async () => {
+  test('Inbox groups private messages into one conversation per node, with the most recent conversation first', async () => {
     const inbox = new Inbox('net/ann');
     await inbox.open(sampleLog(), signal);
     const conversations = inbox.privateConversations.map(({ partner, messages }) => [
@@ -178,7 +178,7 @@ describe('Inbox', () => {
     expect(inbox.conversationWith(undefined).messages.map(({ text }) => text)).toEqual(['text 0', 'text 1']);
   });
 
-  test('Inbox.open returns the resume token of the first page', async () => {
+  test('Inbox.open returns the resume token from the first page of messages', async () => {
     expect(await new Inbox('net/ann').open(sampleLog(), signal)).toBe('5');
   });
 
@@ -373,7 +373,7 @@ describe('MessageWatcher', () => {
     expect([textsOf(inbox), node.open]).toEqual([['text 0', 'text 1'], 0]);
   });
 
-  test('MessageWatcher releases its stream while the tab is hidden and catches up as soon as it is visible', async () => {
+  test('MessageWatcher closes its stream while the browser tab is hidden and catches up as soon as the tab is visible', async () => {
     const isPageVisible = signal(true);
     const node = new ScriptedNode(1, [
       ['progress', 'hang'],

@@ -35,7 +35,7 @@ describe('system statistics in /proc', () => {
     expect(readUdpSockets('')).toEqual([]);
   });
 
-  test('readCpuTicks returns the total and stolen CPU ticks', () => {
+  test('readCpuTicks returns the total CPU time and the steal time, in ticks', () => {
     expect(readCpuTicks('cpu  10 1 5 80 2 0 1 1 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({ total: 100, stolen: 1 });
     expect(readCpuTicks('')).toBeUndefined();
   });
@@ -80,7 +80,7 @@ const HEALTHY = {
   drops: { proxy: 0, nodes: {} },
 };
 
-test('timer stalls, CPU slowdown, CPU steal, starvation and dropped datagrams each count as overload', () => {
+test('timer stalls, CPU slowdown, CPU steal time, CPU starvation and dropped datagrams each count as machine overload', () => {
   expect(findOverloadReasons(HEALTHY, 1_000)).toEqual([]);
   expect(findOverloadReasons({ ...HEALTHY, timerLag: { max: 260 } }, 1_000)).toEqual([
     'the testbed process stalled for 260 ms',
@@ -114,7 +114,7 @@ test('load caused by busy-waiting nodes does not count as overload, but starvati
   expect(findOverloadReasons({ ...busyWaiting, cpuStarvation: 0.8 }, 1_000)).toHaveLength(1);
 });
 
-test('FloodDetector detects flooding nodes, and datagrams dropped during a flood do not count as overload', () => {
+test('FloodDetector detects nodes that flood the network, and datagrams dropped during a flood do not count as machine overload', () => {
   expect(findOverloadReasons({ ...HEALTHY, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000, true)).toEqual([]);
   const bytes = new Uint8Array(1);
   const send = (watch: FloodDetector, count: number, packetOf: (i: number) => Packet) => {

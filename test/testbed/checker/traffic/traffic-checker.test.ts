@@ -58,7 +58,7 @@ describe('CoinCheck when a node resends a rumor after the acknowledgment timeout
     return harness.violated;
   };
 
-  test('CoinCheck reports G13 for a single resend of an acknowledged rumor only in strict mode', () => {
+  test('CoinCheck treats a single resend of an acknowledged rumor as a violation (G13) only in strict mode', () => {
     expect(violationsAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
     expect(violationsAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
   });
@@ -87,11 +87,11 @@ describe('MissingRumorCheck with repeated requests for a missing rumor', () => {
   };
   const IGNORED_REQUEST_TIMES = [2_000, 3_600, 5_200, 6_800, 8_400, 10_000];
 
-  test('MissingRumorCheck does not report G10 for a burst of requests while the rumor is in flight, plus one later request', () => {
+  test('MissingRumorCheck tolerates a burst of requests for a rumor that is still in flight, followed by one later request (G10)', () => {
     expect(violationsAfterRequests([10, 20, 30, 40, 50, 3_100])).toEqual([]);
   });
 
-  test('MissingRumorCheck reports G10 if a node ignores requests for ten seconds, unless the node lost its state', () => {
+  test('MissingRumorCheck reports a node that ignores requests for a rumor for ten seconds (G10), unless the node lost its state', () => {
     expect(violationsAfterRequests(IGNORED_REQUEST_TIMES)).toEqual(['G10']);
     expect(
       violationsAfterRequests(IGNORED_REQUEST_TIMES, (checker) =>
@@ -101,7 +101,7 @@ describe('MissingRumorCheck with repeated requests for a missing rumor', () => {
   });
 });
 
-test('the checker reports A1 after five anti-entropy intervals without a Status, unless a link changed or the machine stalled', () => {
+test('TrafficChecker reports a node that sends no Status packet for five anti-entropy intervals (A1), unless a link changed or the machine stalled', () => {
   const silentFrom = (disturb: (checker: TrafficChecker) => void): readonly string[] => {
     const { checker } = new CheckerHarness();
     const { antiEntropy, antiEntropyJitter } = settings({});
@@ -118,7 +118,7 @@ test('the checker reports A1 after five anti-entropy intervals without a Status,
   expect(silentFrom((checker) => checker.stalled())).toEqual([]);
 });
 
-test('the checker reports G14 for replies to in-sync Status packets even if the machine stalls repeatedly', () => {
+test('TrafficChecker reports a node that keeps replying to Status packets from an in-sync peer (G14), even if the machine stalls repeatedly', () => {
   const harness = new CheckerHarness();
   for (let time = 0; time < 12; time++) {
     harness.receives(status([]), NEIGHBOR, 1_000 * time);
@@ -128,7 +128,7 @@ test('the checker reports G14 for replies to in-sync Status packets even if the 
   expect(harness.violated).toEqual(['G14']);
 });
 
-test('the checker reports I6 if a node forwards a rumor with a different text, unless the received datagram was corrupted', () => {
+test("TrafficChecker reports a node that changes a rumor's text when forwarding it (I6), unless the rumor was corrupted in transit", () => {
   const violationsFor = (isAltered: boolean) => {
     const harness = new CheckerHarness();
     harness.receives(rumor('n2', 1, 'tezt'), SOURCE, 0, isAltered);
@@ -138,7 +138,7 @@ test('the checker reports I6 if a node forwards a rumor with a different text, u
   expect([violationsFor(false), violationsFor(true)]).toEqual([['I6'], []]);
 });
 
-test('the checker accepts a private message whether or not its source decrements the hop limit', () => {
+test('TrafficChecker accepts a private message whether or not the original sender decrements the hop limit', () => {
   const { hopLimit } = settings({});
   const violationsFor = (sent: number) => {
     const harness = new CheckerHarness();
@@ -148,7 +148,7 @@ test('the checker accepts a private message whether or not its source decrements
   expect([hopLimit, hopLimit - 1, hopLimit - 2].map(violationsFor)).toEqual([[], [], ['M2']]);
 });
 
-test('a violation by an in-process node includes the lines that the node would have printed', async () => {
+test('the report of a protocol violation by an in-process node includes the output lines that the node would have printed', async () => {
   const scenario = parseNetworkFile(
     'nodes: 2\ntopology: line\nengine: local\nstrategy: mongering\nsettings: { antiEntropy: 50 ms, ackTimeout: 1 s }\n',
     'file',
@@ -166,7 +166,7 @@ test('a violation by an in-process node includes the lines that the node would h
   expect(lines).toContainEqual(expect.stringMatching(/^PEERS 127\.0\.0\.1:\d+$/));
 });
 
-test('RecentOutput returns eight lines around the given time, truncating long lines and escaping control characters', async () => {
+test('RecentOutput returns the eight output lines around a given time, truncating long lines and escaping control characters', async () => {
   const printed = Array.from({ length: 20 }, (_, at) => ({ at, text: `line ${at}` }));
   const lines = new RecentOutput({ kind: 'processes', printed: async () => printed } as unknown as Engine);
   const around = async (at: number) => (await lines.around(0, at)).map((line) => line.at);

@@ -68,7 +68,7 @@ test('OutboundLinks drops datagrams from non-neighbors and records their address
   expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
 });
 
-test('OutboundLinks exchanges greetings with manually added peers and blocks traffic on a removed link', () => {
+test('OutboundLinks exchanges greeting packets with manually added peers and blocks traffic on a removed link', () => {
   const sent = openAnnLinks();
   links.send(HELLO, EVE);
   expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), TAGGED_HELLO]);
@@ -83,7 +83,7 @@ test('OutboundLinks exchanges greetings with manually added peers and blocks tra
   expect([sent, links.receive(TAGGED_HELLO, '10.0.0.2', 5_000)]).toEqual([[], undefined]);
 });
 
-test("OutboundLinks drops a neighbor's datagrams if they are untagged or belong to another run", () => {
+test("OutboundLinks drops a neighbor's datagrams unless they are tagged as belonging to the current run", () => {
   openAnnLinks();
   for (const bytes of [HELLO, new RunTag('another run').add(HELLO)])
     expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
@@ -100,7 +100,7 @@ test('OutboundLinks delivers datagrams of the maximum size', () => {
   }
 });
 
-test("OutboundLinks answers a probe and records the neighbor's name without passing the probe to the node", () => {
+test("OutboundLinks answers a probe packet itself, without passing it to the node, and stores the neighbor's name", () => {
   const sent = openAnnLinks();
   expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['']);
   expect(links.receive(encodeProbe({ kind: 'request', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
@@ -131,7 +131,7 @@ test('OutboundLinks adds and removes faults on each update and preserves the sta
   await reports.return(undefined);
 });
 
-test('ClockOffset uses the round trip with the smallest error', () => {
+test('ClockOffset estimates the offset from the round-trip sample with the smallest error', () => {
   const clock = new ClockOffset();
   expect([clock.ms, clock.error]).toEqual([0, Number.POSITIVE_INFINITY]);
   clock.add(1_000, 1_100, 6_090);
@@ -140,14 +140,14 @@ test('ClockOffset uses the round trip with the smallest error', () => {
   expect([clock.ms, clock.error]).toEqual([5_001, 5]);
 });
 
-test('ClockOffset discards old round trips to follow clock drift', () => {
+test('ClockOffset discards old round-trip samples so that it can track clock drift', () => {
   const clock = new ClockOffset();
   clock.add(0, 0, 10);
   for (let trip = 0; trip < 16; trip++) clock.add(100, 102, 151);
   expect(clock.ms).toBe(50);
 });
 
-test('UpdateCoalescer merges the requests made during an update into one update with the latest state', async () => {
+test('UpdateCoalescer combines all requests that arrive during an update into one follow-up update with the latest state', async () => {
   let state = 1;
   const sentStates: number[] = [];
   const responses: ((error?: Error) => void)[] = [];

@@ -40,7 +40,7 @@ describe('EmulatedEngine', () => {
   testEngineContract((options) => EmulatedEngine.open({ ...options, audit: { invariants: true, digest: undefined } }));
 });
 
-test('virtual time stops at the exact millisecond at which the condition becomes true', async () => {
+test('virtual time stops at the exact millisecond at which the awaited condition becomes true', async () => {
   const network = open();
   await network.publish(0, 'hello');
   expect(await network.time.until(() => network.nextId(2, 'ann') > 1, 10_000)).toBe(true);
@@ -48,7 +48,7 @@ test('virtual time stops at the exact millisecond at which the condition becomes
   expect(network.time.toWall(network.time.now)).toBe(Date.UTC(2000, 0, 1) + 40);
 });
 
-test('concurrent waits each resolve at their own virtual time', async () => {
+test('concurrent waits on the emulator each resolve at their own virtual time', async () => {
   const network = open();
   const times: number[] = [];
   const note = () => void times.push(network.time.now);
@@ -78,7 +78,7 @@ test('a waiting caller resumes before an action that is scheduled for the same m
   expect(done).toEqual(['answered', 'planned']);
 });
 
-test('a millisecond with many events is split across event-loop iterations, and wait conditions see only the final state', async () => {
+test('the emulator spreads a busy millisecond over several event-loop iterations, and wait conditions see only the state at its end', async () => {
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let iterations = 0;
@@ -102,7 +102,7 @@ test('a millisecond with many events is split across event-loop iterations, and 
   expect(iterations).toBeGreaterThan(3);
 });
 
-test('virtual time uses smaller slices in a network with stdio nodes', async () => {
+test('the emulator processes fewer events per batch if the network has stdio nodes', async () => {
   const eventLimits: number[] = [];
   const runUntil = (_condition: () => boolean, _limit: number, maxEvents: number): boolean =>
     eventLimits.push(maxEvents) === 0;
@@ -168,7 +168,7 @@ test('a restarted node sees the link changes that were made while it was down', 
   expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
 });
 
-test('a wait without a timeout stays pending while the network is idle and continues after the next command', async () => {
+test('a wait without a timeout stays pending while the emulated network is idle and continues after the next command', async () => {
   const network = open();
   const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
   await new Promise(setImmediate);
@@ -225,7 +225,7 @@ test('EmulatedEngine rejects duplicate node names', () => {
   expect(() => open({ nodes: ['ann', 'bob', 'ann'].map((name) => ({ name })) })).toThrow('"ann"');
 });
 
-test('a condition that throws rejects only its own wait', async () => {
+test("if a wait's condition throws an error, only that wait is rejected", async () => {
   const network = open();
   const odd = network.time.until(() => {
     throw new Error('odd');
@@ -263,7 +263,7 @@ test("interrupting the simulator at an event limit does not change the run's dig
   expect(simulators[1]?.digest).toBe(simulators[0]?.digest);
 });
 
-test('a run has the same traffic whether packets and bundles travel as objects or as bytes', () => {
+test('a run has the same traffic whether the emulator passes packets and packet bundles as objects or as encoded bytes', () => {
   const run = (encoded: boolean) => {
     const random = new Random(3);
     const simulator = simulate({
@@ -298,12 +298,15 @@ test("a custom strategy's first message is sent immediately, without waiting for
   expect([receivedAt, others]).toEqual([[20, 20, 20, 20], []]);
 });
 
-test.each(seeds(40))('waits complete when link delays are fractions of a millisecond (seed %i)', async (seed) => {
-  const behavior = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
-  const network = open({ seed, behavior, settings: settings({ antiEntropy: 50 }) });
-  for (let text = 0; text < 20; text++) {
-    await network.publish(0, `${text}`);
-    await network.time.until(() => !Number.isInteger(network.time.now), 2_000);
-    expect(await network.time.until(() => false, 7)).toBe(false);
-  }
-});
+test.each(seeds(40))(
+  'waits on the emulator complete even if link delays are fractions of a millisecond (seed %i)',
+  async (seed) => {
+    const behavior = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
+    const network = open({ seed, behavior, settings: settings({ antiEntropy: 50 }) });
+    for (let text = 0; text < 20; text++) {
+      await network.publish(0, `${text}`);
+      await network.time.until(() => !Number.isInteger(network.time.now), 2_000);
+      expect(await network.time.until(() => false, 7)).toBe(false);
+    }
+  },
+);

@@ -46,7 +46,7 @@ function createPeers() {
   return { bob, publish, invariants, node: network.node(1), check: () => invariants.check(network, 1) };
 }
 
-test('InvariantChecker accepts in-order rumors with gaps for route rumors', () => {
+test('InvariantChecker accepts in-order rumors even if route rumors leave gaps in the IDs', () => {
   const { bob, publish, check } = createPeers();
   publish(1, 'one');
   publish(3, 'three'); // ID 2 was a route rumor.

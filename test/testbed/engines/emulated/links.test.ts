@@ -59,7 +59,7 @@ test('LinkTable gives a new node no neighbors until a link is added', () => {
   expect(new Set([...linkTable.of(1)])).toEqual(new Set([0, 2, 3]));
 });
 
-test('LinkTable updates a complete graph of a million nodes without materializing it', () => {
+test('LinkTable updates a complete graph of a million nodes without storing every link', () => {
   const linkTable = new LinkTable(makeLinks('complete', 1_000_000, new Random(1)));
   linkTable.remove(5, 999_999);
   linkTable.remove(5, 7);
@@ -115,7 +115,7 @@ describe('createPeerList after link changes', () => {
   const linkTable = new LinkTable(makeLinks('complete', NODES, new Random(1)));
   linkTable.remove(0, 1);
 
-  test('a node with changed links gets its current neighbors, and other nodes get a view of the graph', () => {
+  test('the peer list of a node whose links changed contains its current neighbors, and other peer lists are views of the original graph', () => {
     expect([...createPeerList(0, linkTable, PEERS)]).toEqual(PEERS.slice(2));
     expect([...createPeerList(2, linkTable, PEERS)]).toEqual(PEERS.filter((peer) => peer.port !== 2));
     expect(Array.isArray(createPeerList(2, linkTable, PEERS))).toBe(false);

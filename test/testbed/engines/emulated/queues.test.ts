@@ -43,7 +43,7 @@ test('TimeQueue accepts an earlier item while the items of a later time are bein
   expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
 });
 
-test('TimingWheel returns items in the same order as TimeQueue for whole, fractional, distant and past times', () => {
+test('TimingWheel returns items in the same order as TimeQueue for integer, fractional, far-future and past times', () => {
   const ahead = fc.constantFrom(-3, 0, 0.25, 0.75, 1, 2, 1_024, 2_047, 2_048, 2_049, 4_096, 2 ** 31);
   const step = fc.record({ kind: fc.constantFrom('put', 'put', 'take', 'wait'), ms: ahead });
   fc.assert(

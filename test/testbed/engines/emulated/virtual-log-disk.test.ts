@@ -52,7 +52,7 @@ test('a process crash preserves all written data, including unsynced data', () =
   expect([read(disk), disk.bootId]).toEqual(['synced,written', 'boot-0']);
 });
 
-test('a power failure preserves synced data and an arbitrary prefix of an unsynced write', () => {
+test('after a power failure, the virtual disk keeps all synced data but may keep only the beginning of an unsynced write', () => {
   const left = new Set<string>();
   for (const seed of seeds(50)) {
     const disk = openDisk({ powerLoss: 1 }, seed);
@@ -66,7 +66,7 @@ test('a power failure preserves synced data and an arbitrary prefix of an unsync
   expect(left.size).toBeGreaterThan(2);
 });
 
-test('a full disk writes a prefix, returns ENOSPC, and has free space again after a restart', () => {
+test('a full virtual disk performs a partial write, fails with ENOSPC, and has free space again after a restart', () => {
   const disk = openDisk({ capacity: 10 });
   const file = createCommitted(disk);
   expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([
@@ -78,7 +78,7 @@ test('a full disk writes a prefix, returns ENOSPC, and has free space again afte
   expect(write(disk.open('a'), 10, 'tten')).toBeUndefined();
 });
 
-test('data whose sync failed is lost in a power failure', () => {
+test('the virtual disk loses data in a power failure if syncing that data had failed', () => {
   const behavior = { syncErrors: 1, powerLoss: 1 };
   const disk = openDisk(behavior);
   const file = createCommitted(disk);

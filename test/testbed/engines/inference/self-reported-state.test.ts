@@ -25,7 +25,7 @@ function createNodes(...names: readonly string[]) {
 
 const DATAGRAM = new Uint8Array(1);
 
-test('a submitted message keeps its origin if another node prints it first, and duplicate payloads get a suffix', async () => {
+test('a submitted message is attributed to its publisher even if another node prints it first, and duplicate payloads get a suffix', async () => {
   const { all, accepted } = createNodes('ann', 'bob');
   const [ann, bob] = all;
   const [first, second] = [ann.prepareMessage('hello', 10), bob.prepareMessage('hello', 20)];
@@ -59,7 +59,7 @@ test('a message that no user submitted is attributed to the first node that prin
   ]);
 });
 
-test("a restarted node's old message counts as received from a neighbor, not as published again", () => {
+test('a message that a node published before restarting counts as received from a neighbor, not as published again', () => {
   const { all, accepted, start } = createNodes('ann', 'bob');
   all[0].addLine('HAVE dan is down', 1);
   all[1].addLine('HAVE dan is down', 2);

@@ -81,7 +81,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: ann has ann 1 from -']);
   });
 
-  test("a Status confirms that a received rumor was accepted, and the acceptance time is the rumor's arrival time", () => {
+  test("TrafficInference treats a node's Status packet as proof that the node accepted a rumor, and uses the rumor's arrival time", () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -91,7 +91,7 @@ describe('TrafficInference', () => {
     expect(bob.vector()).toEqual([want('ann', 2)]);
   });
 
-  test('forwarding a received rumor confirms its acceptance', () => {
+  test('TrafficInference treats a rumor as accepted once the receiving node forwards it', () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -119,7 +119,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '2: bob has ann 2 from cat']);
   });
 
-  test('forwarding an out-of-order rumor does not confirm the earlier rumors', () => {
+  test('TrafficInference does not assume that a node has the earlier rumors when the node forwards an out-of-order rumor', () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 3, 'three'));
@@ -135,7 +135,7 @@ describe('TrafficInference', () => {
     ]);
   });
 
-  test('a rumor that a Status lists before the node has received it is reported only after it arrives', () => {
+  test("if a node's Status packet lists a rumor that has not reached the node yet, TrafficInference reports the rumor only after it arrives", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));
@@ -145,7 +145,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: bob has ann 2 from ann', '3: bob has ann 1 from ann']);
   });
 
-  test("a node's own rumors are reported in ID order even if they are sent out of order", () => {
+  test("TrafficInference reports a node's own rumors in ID order even if the node sends them out of order", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));
@@ -153,7 +153,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['2: ann has ann 1 from -', '2: ann has ann 2 from -']);
   });
 
-  test("a gap in a node's own rumor IDs delays the report of later rumors by one second", () => {
+  test("TrafficInference waits one second before reporting rumors that follow a gap in a node's own rumor IDs", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));
@@ -164,7 +164,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: ann has ann 2 from -']);
   });
 
-  test('a new rumor counts as published even if the node ignored a higher ID from its previous instance', () => {
+  test("a restarted node's new rumor counts as published even if the node ignored a rumor with a higher ID from before its restart", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.send(BOB, ANN, rumor('ann', 7, 'earlier'));
@@ -183,7 +183,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
   });
 
-  test("a reference node's route rumors do not consume an ID, and their acknowledgments are not treated as version vectors", () => {
+  test('route rumors in the reference dialect do not consume an ID, and their acknowledgments are not treated as version vectors', () => {
     const wire = new Wire();
     const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
     wire.sendStatus(ANN, BOB, {}, '');
@@ -209,7 +209,7 @@ describe('TrafficInference', () => {
     expect(received.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
   });
 
-  test('inferred events cover sent and received packets and identify peers by their proxy addresses', () => {
+  test('TrafficInference emits events for sent and received packets and identifies peers by their proxy addresses', () => {
     const wire = new Wire(['rumor', 'status', 'mongering', 'client', 'found']);
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -232,7 +232,7 @@ describe('TrafficInference', () => {
     });
   });
 
-  test('a new instance starts empty, and its old rumors count as received from peers', () => {
+  test('TrafficInference assumes that a restarted node has no rumors, and counts its old rumors as received from peers', () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -275,7 +275,7 @@ const toBob = { at: 5, from: ANN, to: BOB, bytes: new Uint8Array(9) };
 const fromBob = { at: 7, from: BOB, to: ANN, bytes: new Uint8Array(4) };
 
 describe('ExternalNodeRecord', () => {
-  test('an accepted rumor is logged with its payload and sender, and updates the route to its origin', () => {
+  test("ExternalNodeRecord logs an accepted rumor with its payload and sender, and updates the route to the rumor's origin", () => {
     const { packets, bob } = setUp();
     packets.arrived(rumor('ann', 1, 'hello'), toBob);
     expect(bob.log.end).toBe(0);
@@ -291,14 +291,14 @@ describe('ExternalNodeRecord', () => {
     expect(bob.routeList()).toEqual([{ destination: 'ann', nextHop: TO_ANN, id: 1 }]);
   });
 
-  test("a node's own rumor is logged without a sender and adds no route", () => {
+  test("ExternalNodeRecord logs a node's own rumor without a sender and adds no route", () => {
     const { packets, bob } = setUp();
     packets.sent(rumor('bob', 1, 'mine'), fromBob);
     expect(bob.log.at(0)).toMatchObject({ text: 'mine', receivedFrom: undefined });
     expect(bob.routeList()).toEqual([]);
   });
 
-  test('a new instance can reuse a rumor ID for a different payload', () => {
+  test('ExternalNodeRecord allows a restarted node to reuse a rumor ID for a different payload', () => {
     const { packets } = setUp();
     packets.sent(rumor('bob', 1, 'before'), fromBob);
     const restarted = new ExternalNodeRecord(false, [TO_ANN]);
@@ -307,7 +307,7 @@ describe('ExternalNodeRecord', () => {
     expect(restarted.log.at(0).text).toBe('after');
   });
 
-  test('the log contains the private messages to and from the node, but not relayed messages', () => {
+  test('ExternalNodeRecord logs the private messages to and from the node, but not those that the node relays', () => {
     const { packets, bob } = setUp();
     packets.arrived(privateMessage('ann', 0, 'psst', 'bob', 9), toBob);
     packets.arrived(privateMessage('ann', 0, 'not for bob', 'eve', 9), toBob);
@@ -325,7 +325,7 @@ describe('ExternalNodeRecord', () => {
     }
   });
 
-  test('the peer list contains configured peers and senders until the node prints its own list', () => {
+  test('ExternalNodeRecord lists the configured peers and the senders of packets as peers until the node prints its own peer list', () => {
     const { packets, bob } = setUp();
     expect(bob.peers()).toEqual([{ peer: TO_ANN, configured: true, heardAt: undefined }]);
     packets.arrived(status([]), toBob);
@@ -338,7 +338,7 @@ describe('ExternalNodeRecord', () => {
     ]);
   });
 
-  test('chunk counts come only from search replies that are addressed to the node', () => {
+  test('ExternalNodeRecord takes file chunk counts only from search replies that are addressed to the node', () => {
     const { packets, bob } = setUp();
     const hash = new Uint8Array(32).fill(0xab);
     packets.arrived(searchReply('ann', 'bob', 9, [searchResult('a.txt', hash, [1], 3)]), toBob);
@@ -346,7 +346,7 @@ describe('ExternalNodeRecord', () => {
     expect([bob.chunkCount('ab'.repeat(32)), bob.chunkCount('00'.repeat(32))]).toEqual([3, 0]);
   });
 
-  test('sent and received packets update the counters and notify listeners', () => {
+  test('ExternalNodeRecord counts sent and received packets and notifies its listeners', () => {
     const { packets, bob } = setUp();
     let woken = 0;
     const stop = bob.onChange(() => woken++);

@@ -25,7 +25,7 @@ describe('LocalEngine', () => {
   testEngineContract(open);
   testSocketContract(open);
 
-  test('concurrent commands run in submission order', async () => {
+  test('LocalEngine runs concurrent commands in the order in which they were submitted', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await Promise.all([
       engine.crash(1),
@@ -48,7 +48,7 @@ describe('LocalEngine', () => {
     expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
   });
 
-  test('nodes learn only the proxy addresses of their neighbors', async () => {
+  test("nodes in LocalEngine see only their neighbors' proxy addresses, not their real addresses", async () => {
     const network = await openLocal();
     for (const node of [0, 1, 2, 3]) await network.publish(node, 'hello');
     const all = () => [0, 1, 2, 3].every((node) => network.vector(node).length === 4);

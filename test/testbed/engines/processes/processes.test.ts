@@ -40,7 +40,7 @@ function run(script: string, options: Partial<LaunchOptions> = {}): Promise<Ende
   });
 }
 
-test('the exit message includes the last output line even if much output is still unread', async () => {
+test('the exit message of a process includes its last output line even if a lot of output is still unread', async () => {
   const { lines, status } = await run('seq 1 40000; exit 3');
   expect([lines.at(-1)?.text, status]).toEqual(['40000', 3]);
 });
@@ -65,7 +65,7 @@ test.each([
   );
 });
 
-test('a process that exceeds its output limit is killed with that reason', async () => {
+test('a process that exceeds its output limit is killed, and the limit is reported as the reason', async () => {
   const { reason } = await run('yes', { limits: { output: 10 } });
   expect(reason).toBe('exceeded the output limit of 10 bytes');
 });
@@ -110,7 +110,7 @@ test.each([
   await ended;
 });
 
-test('the line filter drops rumor lines and repeats of an unchanged PEERS line', () => {
+test('the output filter drops lines about rumors and repeated copies of the same PEERS line', () => {
   const lines = [
     'PEERS 1.2.3.4:5',
     'IN SYNC WITH 1.2.3.4:5',
@@ -156,7 +156,7 @@ test('OutputTail keeps only the last 16,384 characters', () => {
 const linesOf = (...texts: readonly string[]) => texts.map((text) => ({ wall: 0, text }));
 const trace = Array.from({ length: 40 }, (_, at) => `frame ${at}`);
 
-test('the exit error shows the first line of a panic even if the stack trace is long', () => {
+test('the error for an exited process shows the first line of a panic even if the stack trace is long', () => {
   const lines = linesOf('PEERS', 'panic: nil map', ...trace);
   const { message } = nodeExitedError('n1', { reason: 'exit status 2', lines });
   expect(message.split('\n')).toEqual([
@@ -165,7 +165,7 @@ test('the exit error shows the first line of a panic even if the stack trace is 
   ]);
 });
 
-test('the exit error shows the last ten output lines if there is no panic', () => {
+test('the error for an exited process shows the last ten output lines if there is no panic', () => {
   const { message } = nodeExitedError('n1', { reason: 'exit status 1', lines: linesOf(...trace) });
   expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
 });

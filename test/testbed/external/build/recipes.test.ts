@@ -57,7 +57,7 @@ describe('findRecipe for Go', () => {
     });
   });
 
-  test('findRecipe selects the HTTP interface for a Go node written for the course since 2021', () => {
+  test("findRecipe selects the HTTP interface for a Go node that implements the course's 2021 protocol", () => {
     const flags = '&cli.StringFlag{Name: "proxyaddr"}, &cli.StringFlag{Name: "nodeaddr"}';
     const recipe = recipeFor({
       'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
@@ -91,7 +91,7 @@ describe('findRecipe for Go', () => {
     expect(recipeFor(others).fetch).toHaveLength(1);
   });
 
-  test("findRecipe uses the top-level directory if a Makefile there may build the user's node, regardless of the client", () => {
+  test('findRecipe builds from the top-level directory if a Makefile there might build the user-specified node, regardless of the client', () => {
     const own = {
       'src/go.mod': 'module peerster\n',
       'src/main.go': goFile('main', ['flag'], GO_NODE),
@@ -327,7 +327,7 @@ describe('findRecipe for Go', () => {
     expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
   });
 
-  test('findRecipe passes flags from a shared Go package to the node and ignores log fields and flags of other programs', () => {
+  test("findRecipe passes the node the flags defined in a shared Go package, ignoring logging fields and other programs' flags", () => {
     const flags = 'flag.String("gossipAddr", "", ""); logs.Debug("antiEntropy", 1, "s"); slog.String("msg", text)';
     const { node, client } = recipeFor({
       'main.go': goFile('main', ['x/config'], `func main() { ${flags} }`),
@@ -351,7 +351,7 @@ describe('findRecipe for Go', () => {
     expect([node, client]).toEqual([`./Peerster ${NODE_FLAGS} -rtimer={rtimer}`, `./client/client ${CLIENT_FLAGS}`]);
   });
 
-  test('findRecipe does not pass client-only flags to the node or mistake log fields for flags', () => {
+  test('findRecipe does not pass client-only flags to the node or mistake logging fields for flags', () => {
     const main = 'func main() { options.Read(); slog.Info("got", slog.String("msg", text)) }';
     const { node } = recipeFor({
       'main.go': goFile('main', ['x/options'], main),
@@ -400,7 +400,7 @@ describe('findRecipe for Go', () => {
     expect([fetch, build]).toEqual([[], ['go build -mod=vendor -o Peerster .']]);
   });
 
-  test('findRecipe uses a pre-module vendor directory and fetches dependencies only if the directory is incomplete', () => {
+  test('findRecipe uses a vendor directory that predates Go modules, and fetches dependencies only if that directory is incomplete', () => {
     const main = { 'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE) };
     const old = {
       'go.mod': 'module a\n\nrequire github.com/gorilla/mux v1.8.0\n',
@@ -423,7 +423,7 @@ describe('findRecipe for Go', () => {
     expect(recipeFor(vendored).fetch).toHaveLength(1);
   });
 
-  test('findRecipe rejects a Go submission with two candidate nodes or none, and explains how to specify the commands', () => {
+  test('findRecipe rejects a Go submission that contains two possible node programs or none, and explains how to specify the commands', () => {
     const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(() => recipeFor(two)).toThrow(
       /^found more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
@@ -455,10 +455,13 @@ describe('findRecipe for Python', () => {
     ['"-" + name', CLIENT_FLAGS],
     ['f"-{name}"', CLIENT_FLAGS],
     ['f"--{name}"', twoDashes(CLIENT_FLAGS)],
-  ])('findRecipe detects the flag prefix that a Python client adds to a list of names: %s', (argument, flags) => {
-    const client = `for name in ("UIPort", "msg"):\n    parser.add_argument(${argument})\nprint("-" + name)\n`;
-    expect(recipeFor({ 'main.py': PYTHON_NODE, 'client.py': client }).client).toBe(`python3 client.py ${flags}`);
-  });
+  ])(
+    'findRecipe detects the flag prefix of a Python client that builds its flags from a list of names: %s',
+    (argument, flags) => {
+      const client = `for name in ("UIPort", "msg"):\n    parser.add_argument(${argument})\nprint("-" + name)\n`;
+      expect(recipeFor({ 'main.py': PYTHON_NODE, 'client.py': client }).client).toBe(`python3 client.py ${flags}`);
+    },
+  );
 
   test('findRecipe installs requirements.txt from wheels and runs the node in the virtual environment', () => {
     const requirements =
@@ -493,7 +496,7 @@ describe('findRecipe for Python', () => {
     '--no-binary :all:',
     '-r more.txt',
   ])(
-    'findRecipe rejects a requirement that could run code during installation, or skips it if missing packages are allowed: %s',
+    'findRecipe rejects a Python dependency that could run code during installation, or skips it if missing packages are allowed: %s',
     (line) => {
       expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
         /requirements.txt requires .*; specify the commands/,
@@ -572,7 +575,7 @@ describe('findRecipe for programs that use gossipnode', () => {
   const LIBRARY = 'add("UIPort"); add("gossipAddr"); add("msg")';
   const ALL_NODE_FLAGS = `${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy} {simple}`;
 
-  test('findRecipe uses a Python gossipnode program as its own client', () => {
+  test('findRecipe uses a Python program built on the gossipnode library as both the node and the client', () => {
     const files = {
       'node.py': 'from gossipnode import Node, run\nrun(Node)\n',
       'gossipnode/_run.py': LIBRARY,
@@ -587,7 +590,7 @@ describe('findRecipe for programs that use gossipnode', () => {
     expect(recipeFor(chapters).node).toMatch(/^python3 last\.py /);
   });
 
-  test('findRecipe uses a Go gossipnode program as its own client', () => {
+  test('findRecipe uses a Go program built on the gossipnode library as both the node and the client', () => {
     const library = {
       'gossipnode/go.mod': 'module example.org/gossipnode\n',
       'gossipnode/run.go': goFile('gossipnode', ['flag'], LIBRARY),

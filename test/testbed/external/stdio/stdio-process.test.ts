@@ -40,7 +40,7 @@ test('StdioProcess reports a timeout when the watchdog interrupts the read with 
   expect(() => programThatWrites(['', '', ''], 1).respond(EVENT)).toThrow(/did not finish its step within 10 s/);
 });
 
-test('StepLog reports the first line that differs from the first run, even in a long response', () => {
+test('StepLog reports the first response line that differs between a repeated run and the original run, even in a long response', () => {
   const first = new StepLog();
   const same = `{"print":"${'a'.repeat(1_000)}"}`;
   first.add('n1', EVENT, [same, '{"print":"heads"}', '{"done":true}']);
@@ -50,7 +50,7 @@ test('StepLog reports the first line that differs from the first run, even in a 
   );
 });
 
-test('StepLog accepts a response that is identical to the first run', () => {
+test('StepLog accepts a response that is identical to the response in the original run', () => {
   const first = new StepLog();
   first.add('n1', EVENT, ['{"done":true}']);
   expect(() => new StepLog(first).add('n1', EVENT, ['{"done":true}'])).not.toThrow();
@@ -171,16 +171,16 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
   return undefined;
 }
 
-test('the step timeout excludes time during which other programs starve the process of CPU', () => {
+test("a stdio node's response timeout excludes time during which other programs starve the node of CPU", () => {
   expect(lateAfter([0.1, 0])).toBe(11);
   expect(lateAfter([0.1, 0.9])).toBeGreaterThan(90);
   expect(lateAfter([0, 0], [0.1, 0.4], [0.1, 0.1])).toBe(17);
 });
 
-test("the step timeout includes time during which a program's own processes compete for the CPU", () => {
+test("a stdio node's response timeout includes time during which the node's own processes compete for the CPU", () => {
   expect(lateAfter([0.25, 0.75], [0.25, 0.75], [0.25, 0.75], [0.25, 0.75])).toBe(11);
 });
 
-test('the step timeout counts all elapsed time if the system provides no CPU statistics', () => {
+test("a stdio node's response timeout counts all elapsed time if the system provides no CPU statistics", () => {
   expect(lateAfter()).toBe(11);
 });

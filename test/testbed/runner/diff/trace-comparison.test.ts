@@ -31,7 +31,7 @@ function summary(comparison: TraceComparison): readonly string[] {
 }
 
 describe('TraceComparison', () => {
-  test("TraceComparison reports a node's first differing entries together with the shared entries before them", () => {
+  test('TraceComparison reports the first trace entries that differ for a node, together with the matching entries that precede them', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 1 a', 'bob 2 b', 'ann 3 c', 'ann 4 d');
     addEvents(comparison, 1, 'ann 1 a', 'bob 2 b', 'ann 3 x', 'ann 5 y');
@@ -71,7 +71,7 @@ describe('TraceComparison', () => {
     expect(summary(comparison)).toEqual(['ann at 5: a+b+c; d or answer+d']);
   });
 
-  test('TraceComparison keeps later entries even if many entries match in the millisecond of the divergence', () => {
+  test('TraceComparison keeps the entries after a divergence even if many entries in the same millisecond match', () => {
     const comparison = new TraceComparison(isSameEntry);
     const common = Array.from({ length: 9 }, (_, at) => `ann 5 common${at}`);
     addEvents(comparison, 0, ...common, 'ann 9 later');

@@ -46,7 +46,7 @@ end: 1 s
   expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
 });
 
-test('the counterexample shows only the start event and the exit if a joining program exits at startup', async () => {
+test('if a newly joined program exits at startup, the counterexample shows only its start event and its exit', async () => {
   const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start' && event.name === 'late')
       throw new PeersterError('PROGRAM_FAILED', 'late exited: no reason');
@@ -89,7 +89,7 @@ end: 1 s
   ]);
 });
 
-test('the counterexample for an ignored Status shows the lost rumor and the correct response', async () => {
+test('the counterexample for a node that ignores a Status packet shows the lost rumor and the correct response', async () => {
   const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     const data = encode(rumor('n1', 1, event.text), 'course');
@@ -115,7 +115,7 @@ end: 3 s
   ]);
 });
 
-test('the counterexample shows a modified payload and tolerates a delayed Status', async () => {
+test('the counterexample shows that a node modified a payload, and does not treat a delayed Status packet as an error', async () => {
   const respond = (event: ProgramEvent): ProgramResponse => {
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event === 'timer')
@@ -165,7 +165,7 @@ assert: { conforms: { requirement: G5 } }
   ]);
 });
 
-test("no counterexample is built from a node's response to a corrupted Status", async () => {
+test("no counterexample is built from a node's response to a corrupted Status packet", async () => {
   const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {

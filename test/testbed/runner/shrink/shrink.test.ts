@@ -103,7 +103,7 @@ assert: noneLost`);
     expect(smallest.assertions).toMatchObject([{ kind: 'maxHops' }]);
   });
 
-  test('shrink attributes the failure of a network without links to the first message', async () => {
+  test('shrink identifies the first message as the point of failure in a network that has no links', async () => {
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {from: ann, once: 500 ms}\nend: 2 s\nassert: {delivered: {within: 1 s}}',
     );
@@ -111,7 +111,7 @@ assert: noneLost`);
     expect(result?.failurePoint?.reason).toMatch(/^ann published a message/);
   });
 
-  test('shrink keeps a usable link if a message was lost because its origin restarted and lost its state', async () => {
+  test('shrink keeps a working link if a message was lost because its publisher restarted and lost its state', async () => {
     const scenario = read(`
 nodes: 4
 topology: ring
@@ -142,7 +142,7 @@ assert: noneLost`);
     expect((await runTrial(scenario, { seed: 3, invariants: false }))?.category).toBe('late because of downtime');
   });
 
-  test('shrink rejects a smaller scenario with external nodes if built-in nodes would also fail it', async () => {
+  test("shrink rejects a reduced scenario for external nodes if Peerster's built-in nodes would also fail it", async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -165,7 +165,7 @@ assert: noneLost`);
     ]);
   });
 
-  test('makeExplicit includes the message that caused an external program to exit', async () => {
+  test('makeExplicit keeps the workload message that caused an external program to exit', async () => {
     const respond = ({ event }: ProgramEvent): ProgramResponse => {
       if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [], lines: [] };
@@ -178,7 +178,7 @@ assert: noneLost`);
     );
   });
 
-  test('shrink rejects a smaller scenario if the search is aborted before it is checked with built-in nodes', async () => {
+  test('shrink rejects a reduced scenario if the search is aborted before that scenario has been checked with built-in nodes', async () => {
     const stop = new AbortController();
     let isSearching = false;
     const programStarter = fakePrograms(neverForwards, () => isSearching && stop.abort());
@@ -261,7 +261,7 @@ timeline:
     expect(failurePoint).toEqual({ at: 4_000, reason: 'n1 left before it had sent the message to any peer' });
   });
 
-  test('findFailurePoint identifies the restart that loses state, not the preceding crash', async () => {
+  test('findFailurePoint identifies the restart in which a node loses its state, not the crash that precedes it', async () => {
     const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -342,7 +342,7 @@ describe('makeExplicit', () => {
   });
 });
 
-test('sizeOf counts the links of a generated topology and the messages of each sender', () => {
+test('sizeOf counts the links of a generated topology and the messages that each sender publishes', () => {
   const workload = '[{ every: 500 ms, messages: 12 }, { from: [n1, n2], every: 1 s, until: 3 s }]';
   const scenario = read(
     `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, publish: { from: n1, text: a } }`,
@@ -403,7 +403,7 @@ timeline:
   });
 });
 
-test('withValidTimeline removes a restart whose crash was removed', () => {
+test('withValidTimeline removes a restart action if the corresponding crash action was removed', () => {
   const scenario = read(`
 nodes: [ann, bob]
 topology: [[ann, bob]]
@@ -412,7 +412,7 @@ timeline: [{at: 1 s, crash: ann}, {at: 2 s, restart: ann}, {at: 3 s, pause: bob}
   expect(timeline.map(({ at }) => at)).toEqual([3_000]);
 });
 
-test('withValidTimeline removes thousands of entries that conflict with the network', () => {
+test('withValidTimeline can remove thousands of timeline entries that conflict with the network', () => {
   const steps = Array.from({ length: 5_000 }, (_, at) => ({
     at: at + 1,
     action: { do: 'link', ends: ['ann', 'bob'] } as const,

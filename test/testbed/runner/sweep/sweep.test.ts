@@ -26,7 +26,7 @@ import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
 
-test('a sweep runs every combination with the same seeds', () => {
+test('a sweep runs every parameter combination with the same seeds', () => {
   const runs = runsOf({ parameters: PARAMETERS, seed: 7, runs: 2 });
   expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual([
     '1 0',
@@ -45,7 +45,7 @@ test('adding runs to a sweep does not renumber the existing runs', () => {
   expect(many?.slice(0, few?.length)).toEqual(few);
 });
 
-test('shardOf produces shards of equal size that each contain a mix of combinations', () => {
+test('shardOf splits a sweep into shards of equal size that each contain a mix of parameter combinations', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (shards, combinations) => {
       const runs = Array.from({ length: combinations * shards * 12 }, (_, number) => number);
@@ -153,7 +153,7 @@ test('runs.csv does not depend on sharding, execution order or interruptions', (
   );
 });
 
-test('runs.csv has a column per parameter and writes inf for targets that were never reached', () => {
+test('runs.csv has one column per parameter and contains "inf" for coverage targets that were never reached', () => {
   const directory = SweepDirectory.openOrCreate(path, SWEEP);
   record(directory, 1, 1, [0, 1, 4]);
   const [head, first, second, third] = runsCsv(collectSweepResults(SWEEP, directory.readRuns())).split('\n');
@@ -163,7 +163,7 @@ test('runs.csv has a column per parameter and writes inf for targets that were n
   expect(third).toMatch(/^0,regular:4,1,PASS,,0\.33/);
 });
 
-test("two recorders for the same shard preserve each other's runs", () => {
+test("two recorders that write to the same sweep shard do not overwrite each other's runs", () => {
   const directory = SweepDirectory.openOrCreate(path, SWEEP);
   const [one, other] = [1, 2].map(
     () => new ShardRecorder(directory.pathOf({ shard: 1, shards: 1 }), directory.header),
@@ -196,7 +196,7 @@ test('SweepDirectory accepts a changed run count and moved input files', () => {
   expect(SweepDirectory.openOrCreate(path, SWEEP).sweep.runs).toBe(5);
 });
 
-test('readRuns names the shard file that is corrupt or from a different version or sweep', () => {
+test('readRuns reports the name of a shard file that is corrupt or comes from a different version or sweep', () => {
   const directory = SweepDirectory.openOrCreate(path, SWEEP);
   const shards = join(path, 'shards');
   const write = (header: object) =>
@@ -228,7 +228,7 @@ test('SweepDirectory removes the temporary files of a killed process and leaves 
   expect(readFileSync(join(shards, 'shard-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
 });
 
-test('RunErrors abandons a combination after three errors unless one of its runs completed', () => {
+test('RunErrors gives up on a parameter combination after three errors, unless one of its runs has completed', () => {
   const errors = new RunErrors();
   const [run] = runsOf(SWEEP) as [PlannedRun];
   for (let count = 0; count < 3; count++) errors.add(run, new Error('no'));

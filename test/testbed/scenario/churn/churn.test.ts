@@ -98,7 +98,7 @@ describe('churn durations', () => {
 
 describe('planChurn with a random model', () => {
   test.each([SESSIONS, CRASHES, JOINS])(
-    '$kind churn is deterministic for a seed, differs between seeds, and forms a valid timeline',
+    'the $kind churn model is deterministic for a given seed, differs between seeds, and produces a valid timeline',
     (spec) => {
       expect(make(spec)).toEqual(make(spec));
       expect(make(spec, 2)).not.toEqual(make(spec));
@@ -107,29 +107,29 @@ describe('planChurn with a random model', () => {
     },
   );
 
-  test('session churn keeps nodes down for the expected fraction of time and restarts every crashed node', () => {
+  test('the session churn model keeps nodes down for the expected fraction of time and restarts every crashed node', () => {
     const entries = make(SESSIONS);
     expect(Math.abs(fractionDown(entries) - 0.25)).toBeLessThan(0.03);
     expect(count(entries, 'crash')).toBe(count(entries, 'restart'));
   });
 
-  test.each([SESSIONS, CRASHES])('$kind churn restarts all nodes by its end time', (spec) => {
+  test.each([SESSIONS, CRASHES])('the $kind churn model has restarted all nodes by the time the churn ends', (spec) => {
     const entries = make({ ...spec, downtime: exponential(HOUR_MS) });
     expect(Math.max(...entries.map(({ at }) => at))).toBe(HOUR_MS);
   });
 
-  test('the sessions of a node do not depend on which other nodes are subject to churn', () => {
+  test("a node's up and down periods do not depend on which other nodes are subject to churn", () => {
     const of = (nodes: string[]) =>
       make({ ...SESSIONS, nodes }).filter(({ action }) => 'nodes' in action && action.nodes[0] === 'n3');
     expect(of(['n3'])).toEqual(of(['*']));
   });
 
-  test('crash churn generates the number of crashes that its mean interval implies', () => {
+  test('the crash churn model generates a number of crashes that is consistent with its mean interval', () => {
     // The expected count is 719.8, with a standard deviation of 26.8.
     expect(Math.abs(count(make(CRASHES), 'crash') - 719.8)).toBeLessThan(4 * 26.8);
   });
 
-  test('crash churn waits for a restart if all nodes are down', () => {
+  test('the crash churn model waits for a node to restart if all nodes are down', () => {
     const entries = make({
       ...CRASHES,
       nodes: ['n1'],
@@ -141,7 +141,7 @@ describe('planChurn with a random model', () => {
     expect(count(entries, 'crash')).toBeGreaterThan(190);
   });
 
-  test('join churn links each new node to nodes that are already in the network', () => {
+  test('the join churn model links each new node to nodes that are already in the network', () => {
     const adds = make(JOINS).flatMap(({ action }) => (action.do === 'add' ? [action] : []));
     expect(adds.slice(0, 2).map(({ name, neighbors }) => [name, neighbors.toSorted()])).toEqual([
       ['guest1', ['n1', 'n2']],
@@ -165,7 +165,7 @@ describe('planChurn with a random model', () => {
     expect(() => make({ ...SESSIONS, ...change } as Churn)).toThrow(message);
   });
 
-  test('planChurn rejects join churn with an interval of 0', () => {
+  test('planChurn rejects a join churn model with an interval of 0', () => {
     expect(() => make({ ...JOINS, every: 0 })).toThrow('invalid churn interval 0 ms: must be greater than 0');
   });
 });
@@ -208,7 +208,7 @@ describe('churn traces', () => {
     expect(() => make({ ...trace('1 x down'), nodes: ['x'] })).toThrow('the churn trace refers to unknown node "x"');
   });
 
-  test('parseChurnTrace crashes and restarts nodes, and treats a node whose first line is "up" as initially down', () => {
+  test('parseChurnTrace generates crash and restart events, and treats a node whose first entry is "up" as initially down', () => {
     const entries = parseChurnTrace('# a trace\n100,n1,down\n200 n2 up\n200,n1,up\n');
     expect(planned(entries)).toEqual([
       { at: 0, action: { do: 'crash', nodes: ['n2'] } },

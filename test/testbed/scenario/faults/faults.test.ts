@@ -60,7 +60,7 @@ describe('link selectors', () => {
     expect(blockedLinks(on).join(' ')).toBe(links);
   });
 
-  test('a selector with a pattern applies to matching nodes that join later', () => {
+  test('a link selector with a name pattern also applies to matching nodes that join later', () => {
     const active = faults();
     active.add({ on: { links: 'of', groups: [['b*']] }, fault: LINK_FAILURE });
     for (let more = 0; more < 100; more++) active.addNode(`b${more + 3}`);
@@ -85,7 +85,7 @@ describe('link selectors', () => {
 });
 
 describe('ActiveFaults', () => {
-  test('faults on a link accumulate, can be healed individually, and healAll keeps the initial faults', () => {
+  test("faults on a link accumulate and can be healed individually, and healAll keeps the network's initial faults", () => {
     const active = faults(everywhere(delayed(10)));
     const first = active.add(everywhere(delayed(5)));
     const cut = active.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: LINK_FAILURE });
@@ -113,7 +113,7 @@ describe('ActiveFaults', () => {
     expect(run(faults(...specs))).toEqual(run(faults(...specs.toReversed())));
   });
 
-  test('a fault that reuses the ID of a healed fault drops different datagrams', () => {
+  test('a new fault that reuses the ID of a healed fault does not drop the same datagrams as the old fault', () => {
     const active = faults();
     const losses = () => {
       active.add({ id: 'again', ...everywhere({ kind: 'loss', probability: 0.5 }) });
@@ -145,7 +145,7 @@ describe('ActiveFaults', () => {
     expect([0, 0, 100].map((at) => active.transitTime(0, 1, PAYLOAD_BYTES, at))).toEqual([100, DROP, 100]);
   });
 
-  test('a slow fault delays incoming packets, outgoing packets or both, depending on the selector', () => {
+  test('a "slow" fault delays incoming packets, outgoing packets or both, depending on the selector', () => {
     const at = (links: 'of' | 'into' | 'outOf') => {
       const active = faults();
       active.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
@@ -163,7 +163,7 @@ describe('ActiveFaults', () => {
     ]);
   });
 
-  test('a slow fault limits the packet rate across all senders and drops packets when its queue is full', () => {
+  test('a "slow" fault limits the packet rate across all senders and drops packets when its queue is full', () => {
     const active = faults();
     active.add({
       on: { links: 'into', groups: [['c']] },
@@ -173,7 +173,7 @@ describe('ActiveFaults', () => {
     expect(active.transitTime(0, 4, 1, 150)).toBe(250);
   });
 
-  test('a corruption fault flips one bit in a copy and does not modify the original datagram', () => {
+  test('a corruption fault flips one bit in a copy of the datagram and leaves the original unchanged', () => {
     const active = faults(everywhere({ kind: 'corruption', probability: 1 }));
     const bytes = Buffer.alloc(50); // Sockets and external programs provide datagrams as Buffers.
     const corrupt = active.changeOf(0, 1) as ByteChange;

@@ -73,7 +73,7 @@ describe('fault rates over 100,000 datagrams', () => {
     expect(arrivals).toEqual(arrivals.map((_, at) => expect.closeTo(((at + 1) * 100_000) / 7_777, 2)));
   });
 
-  test('a bandwidth limit drops half of the datagrams at twice its capacity and bounds the queueing delay', () => {
+  test('a bandwidth limit drops half of the datagrams and bounds the queueing delay if traffic is twice its capacity', () => {
     const active = withFault({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 }, 1);
     const delays = Array.from({ length: PACKETS }, (_, at) => active.transitTime(0, 1, PAYLOAD_BYTES, 5 * at));
     expect(fractionTrue(delays.map((ms) => ms === DROP))).toBeCloseTo(0.5, 3);
@@ -149,7 +149,7 @@ function simulate(
 const open = (names: readonly string[], faults: readonly LinkFault[]) => new ActiveFaults(new Random(7), names, faults);
 
 describe('independence of fault randomness', () => {
-  test('adding or removing a fault on other links does not change the outcome of a datagram', () => {
+  test('adding or removing a fault on other links does not change what happens to a datagram', () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), fault, fc.nat(4), datagrams, (faults, other, place, sent) => {
         const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });
@@ -164,7 +164,7 @@ describe('independence of fault randomness', () => {
     );
   });
 
-  test('removing an unrelated node does not change the outcome of a datagram, even though node indexes shift', () => {
+  test('removing an unrelated node does not change what happens to a datagram, even though node indexes shift', () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), datagrams, (faults, all) => {
         const faultsOfOthers = faults.map((each): LinkFault => ({ ...each, on: { links: 'all' } }));

@@ -44,7 +44,7 @@ function inRange(paths: readonly MovementPath[], at: number, range: number): str
 }
 
 describe('planMobility', () => {
-  test('two cars that pass each other are linked exactly while they are in range', () => {
+  test('two moving nodes that pass each other are linked only while they are within range of each other', () => {
     // Each car moves at 20 m/s, so they approach at 40 m/s and are within 100 m from 10 s to 15 s.
     const cars = scripted('0,n1,0,0\n25000,n1,500,0\n0,n2,500,0\n25000,n2,0,0');
     const { links, entries } = move({ movements: [cars] });
@@ -109,7 +109,7 @@ describe('planMobility', () => {
     }
   });
 
-  test('random waypoint nodes stay in their area, respect the speed range and pause at each waypoint', () => {
+  test('nodes in the random waypoint model stay in their area, respect the speed range and pause at each waypoint', () => {
     for (const { waypoints } of move({}).paths) {
       waypoints.slice(1).forEach((to, at) => {
         const from = waypoints[at] as typeof to;

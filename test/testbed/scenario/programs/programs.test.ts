@@ -8,7 +8,7 @@ import { checkProgram } from '../../../../src/testbed/scenario/programs/program-
 const PLACEHOLDERS = ['ui', 'name', 'peers', 'text'];
 
 describe('CommandTemplate', () => {
-  test('expand replaces each placeholder with its value', () => {
+  test('CommandTemplate.expand replaces each placeholder with its value', () => {
     const template = CommandTemplate.parse('./Peerster -UIPort={ui} -name={name} -peers={peers}', PLACEHOLDERS);
     expect(template.expand({ ui: '10000', name: 'A', peers: '' })).toEqual([
       './Peerster',
@@ -18,23 +18,23 @@ describe('CommandTemplate', () => {
     ]);
   });
 
-  test('parse does not split words that are given as an array', () => {
+  test('CommandTemplate.parse does not split arguments that are given as an array', () => {
     expect(CommandTemplate.parse(['a b', '{name} {ui}'], PLACEHOLDERS).expand({ name: 'c d', ui: '1' })).toEqual([
       'a b',
       'c d 1',
     ]);
   });
 
-  test('expand omits a placeholder that has no value, together with its flag', () => {
+  test('CommandTemplate.expand omits a placeholder that has no value, together with its flag', () => {
     const template = CommandTemplate.parse('client -UIPort {ui} -msg {text} -dest={name} -v', PLACEHOLDERS);
     expect(template.expand({ ui: '1' })).toEqual(['client', '-UIPort', '1', '-v']);
   });
 
-  test('expand does not interpret braces or dollar signs inside substituted values', () => {
+  test('CommandTemplate.expand does not interpret braces or dollar signs inside substituted values', () => {
     expect(CommandTemplate.parse('a {text}', PLACEHOLDERS).expand({ text: '{ui} $&' })).toEqual(['a', '{ui} $&']);
   });
 
-  test('parse rejects an unknown placeholder and suggests the closest valid placeholder', () => {
+  test('CommandTemplate.parse rejects an unknown placeholder and suggests the closest valid placeholder', () => {
     expect(() => CommandTemplate.parse('a {nane}', PLACEHOLDERS)).toThrow(
       'unknown placeholder {nane} in command; did you mean {name}?',
     );
@@ -43,11 +43,11 @@ describe('CommandTemplate', () => {
     );
   });
 
-  test('parse rejects an empty command', () => {
+  test('CommandTemplate.parse rejects an empty command', () => {
     expect(() => CommandTemplate.parse('  ', PLACEHOLDERS)).toThrow('the command must not be empty');
   });
 
-  test('a template reports which placeholders it contains and supports appending words', () => {
+  test('CommandTemplate reports which placeholders it contains and supports appending arguments', () => {
     const template = CommandTemplate.parse('a {ui}', PLACEHOLDERS).append('-simple');
     expect(template.has('ui')).toBe(true);
     expect(template.has('name')).toBe(false);

@@ -144,11 +144,14 @@ describe('parseGraph with an edge list', () => {
     ['n1 n2\nn3 n4\nn4 n5', ['n1-n2', 'n3-n4', 'n4-n5'], undefined],
     ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4', ['10.0.0.1-10.0.0.2', '10.0.0.3-10.0.0.4'], undefined],
     ['a b\nc', ['a-b'], undefined],
-  ])('parseGraph adds a note only if the first line might be a header: %j', (text, links, note) => {
-    const { notes, ...graph } = read(text);
-    expect(graph).toMatchObject({ links });
-    expect(notes.map((each) => each.slice(0, note?.length))).toEqual(note === undefined ? [] : [note]);
-  });
+  ])(
+    "parseGraph adds a note about an edge list's first line only if that line might be a header: %j",
+    (text, links, note) => {
+      const { notes, ...graph } = read(text);
+      expect(graph).toMatchObject({ links });
+      expect(notes.map((each) => each.slice(0, note?.length))).toEqual(note === undefined ? [] : [note]);
+    },
+  );
 
   test.each([
     ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if the file is in LGL format')]],
@@ -357,7 +360,7 @@ graph [
   });
 });
 
-test('parseGraph reports 20,000 unused GraphML defaults in one note instead of copying them to every edge', () => {
+test('parseGraph mentions 20,000 unused GraphML default values in a single note instead of copying them to every edge', () => {
   const keys = Array.from({ length: 20_000 }, (_, at) => `<key id="k${at}" for="edge"><default>x</default></key>`).join(
     '',
   );

@@ -78,7 +78,7 @@ describe('makeTopology', () => {
     );
   });
 
-  test('all nodes of a regular graph have the requested degree, for any seed and up to the complete graph', () => {
+  test('every node of a regular graph has the requested degree, for any seed and any degree up to that of the complete graph', () => {
     for (let seed = 0; seed < 20; seed++) expect(new Set(degrees(make('regular:4', 50, seed)))).toEqual(new Set([4]));
     for (let degree = 2; degree < 10; degree++)
       expect(new Set(degrees(make(`regular:${degree}`, 10, degree)))).toEqual(new Set([degree]));
@@ -328,7 +328,7 @@ describe('measureGraph', () => {
     ]).toEqual([exact(1), exact(0.5), exact(0)]);
   });
 
-  test('measureGraph estimates the distance metrics and marks them as inexact if they exceed the step budget', () => {
+  test('measureGraph estimates the distance metrics, and marks them as inexact, if computing them exactly would take too many steps', () => {
     const huge = measuresOf('small-world:links=4,rewired=0.01', 3_000, 1_000_000);
     expect([huge.diameter.isExact, huge.radius.isExact, huge.meanDistance.isExact]).toEqual([false, false, false]);
     expect(huge.diameter.value).toBeGreaterThanOrEqual(huge.radius.value);
@@ -337,7 +337,7 @@ describe('measureGraph', () => {
     expect(Math.abs(ring.meanDistance.value - 500)).toBeLessThan(1);
   });
 
-  test('measureGraph estimates the clustering coefficient from a sample if it exceeds the step budget', () => {
+  test('measureGraph estimates the clustering coefficient from a sample if computing it exactly would take too many steps', () => {
     const huge = measuresOf('small-world:links=40,rewired=0', 1_000, 100_000).clustering;
     expect([huge.isExact, Math.abs(huge.value - (3 * 38) / (4 * 39)) < 1e-9]).toEqual([false, true]);
   });

@@ -75,14 +75,14 @@ describe('parseNetworkFileWithOverrides', () => {
     ]);
   });
 
-  test('overriding an alias changes only that value, and overriding an anchor changes all of its aliases', () => {
+  test('overriding a YAML alias changes only that value, and overriding a YAML anchor changes all of its aliases', () => {
     const text = `${FILE}\ntimeline:\n  - { at: &when 1 s, crash: n1 }\n  - { at: *when, crash: n2 }\n  - { at: *when, crash: n3 }`;
     const timesWith = (path: string) => read(text, [path, '2 s']).timeline.map(({ at }) => at);
     expect(timesWith('timeline.1.at')).toEqual([1_000, 2_000, 1_000]);
     expect(timesWith('timeline.0.at')).toEqual([2_000, 2_000, 2_000]);
   });
 
-  test('overrides apply in order, and an alias keeps its value after its anchor is replaced', () => {
+  test('overrides apply in order, and a YAML alias keeps its value after its anchor is replaced', () => {
     const text =
       'nodes: [&first a, b]\ntopology: line\nworkload: [&all { from: *first, every: 1 s, messages: 3 }, *all, *all]';
     const { workload } = read(text, ['nodes', '[a, b, c]'], ['workload.0.messages', '9'], ['workload.1.from', 'c']);
@@ -102,7 +102,7 @@ describe('parseNetworkFileWithOverrides', () => {
     },
   );
 
-  test('an override of a fault that appears in several link entries must specify the entry', () => {
+  test('if a fault appears in several entries of the links section, an override must specify which entry to change', () => {
     const text = 'nodes: 4\ntopology: ring\nlinks: [{ loss: 1%, on: n1 }, { loss: 2%, on: n2 }]';
     expect(() => read(text, ['loss', '5%'])).toThrow('specify links.0.loss or links.1.loss');
     expect(read(text, ['links.1.loss', '5%']).links.map(({ fault }) => fault)).toMatchObject([

@@ -38,7 +38,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     expect([workload, assertions]).toMatchObject([[{ from: ['1.10'], text: '0123' }], [{ to: ['007'] }]]);
   });
 
-  test('quantities can contain typographic spaces, dashes and digits, but names cannot have typographic quotes', () => {
+  test('numeric values can contain typographic spaces, dashes and digits, but names cannot contain typographic quotes', () => {
     const written = ['20\u00a0ms', '20\u202fms', '\uff12\uff10 ms'].map(
       (delay) => read(`${SMALL}links: {delay: ${delay}}`).links,
     );
@@ -81,7 +81,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ]);
   });
 
-  test('traces with Unix timestamps share the start time of the first trace', () => {
+  test('trace files with Unix timestamps all use the start time of the first trace file', () => {
     const read = (downAt: number) => {
       const files: Record<string, string> = {
         'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000600 a 9 0',
@@ -450,7 +450,7 @@ describe('the programs key of a network file', () => {
     expect(second).toMatchObject({ nodes: ['n2'], program: { isInPlace: true, readyPattern: undefined } });
   });
 
-  test('a program with only a directory has its commands detected, and one with a build command uses the course defaults', () => {
+  test("a program that specifies only a directory gets auto-detected commands, and one with a build command gets the course's default commands", () => {
     const program = (more: string) =>
       parseNetworkFile(`${GRAPH}programs:\n  directory: ./submission\n  ${more}\n`, 'file').programs[0]?.program;
     expect(program('')).toMatchObject({ build: [], node: '', client: undefined });

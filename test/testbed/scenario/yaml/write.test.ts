@@ -62,7 +62,7 @@ describe('formatNetworkFile', () => {
     expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
   });
 
-  test('formatNetworkFile supports a network whose nodes are linked only by the timeline', () => {
+  test('formatNetworkFile supports a network whose links are all created by timeline actions', () => {
     const scenario = read('nodes: [ann, bob]\ntimeline: {at: 1 s, link: [ann, bob]}');
     expect(read(formatNetworkFile(scenario))).toEqual(scenario);
   });

@@ -81,7 +81,7 @@ const idOf = (bytes: Uint8Array) => {
 };
 
 describe('UdpProxy with a protocol that identifies nodes by address', () => {
-  test('the proxy gives each node one address and rewrites its packets, even if the node uses a second socket or has crashed', async () => {
+  test("UdpProxy uses one address per node and rewrites the node's packets, even if the node uses a second socket or has crashed", async () => {
     const crash = (): void => proxy.attach(0, undefined);
     const { proxy, a, b, c } = await openProxy(new LinkRules(() => 20), crash, COURSE_SINCE_2021);
     const [known, own] = [
