@@ -3,7 +3,7 @@
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
-import { runAll } from '../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
@@ -67,7 +67,8 @@ handleRequests({
 
   /** Times `runs` runs of the small network, including setup and reports, after the same number of warm-up runs. */
   async small({ runs }: { readonly runs: number }) {
-    const runBatch = () => runAll(parseNetworkFile(SMALL_NETWORK, 'small.yaml'), { engine: 'emulated', seed: 1, runs });
+    const runBatch = () =>
+      runScenarioRepeatedly(parseNetworkFile(SMALL_NETWORK, 'small.yaml'), { engine: 'emulated', seed: 1, runs });
     await runBatch();
     const startedAt = performance.now();
     const results = await runBatch();

@@ -1,7 +1,7 @@
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LineFormatter, PRINTED_KINDS } from '../../src/node/logging/line-formatter.js';
+import { LineFormatter, PRINTED_EVENT_KINDS } from '../../src/node/logging/line-formatter.js';
 import { LineWriter } from '../../src/node/logging/line-writer.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
@@ -32,7 +32,7 @@ export class LinePrinters {
     const fd = openSync(path, 'w');
     const writer = new LineWriter(fd);
     const lines = new LineFormatter(() => node.query((core) => core.neighbors));
-    node.onEvent(PRINTED_KINDS, (event) => writer.write(lines.format(event)));
+    node.onEvent(PRINTED_EVENT_KINDS, (event) => writer.write(lines.format(event)));
     return { path, fd, writer };
   }
 }

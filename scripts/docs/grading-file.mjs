@@ -9,7 +9,7 @@ export function gradingSchema() {
   const entryPoints = ['src/coursework/grader/grading-file.ts'];
   buildSync({ entryPoints, bundle: true, packages: 'external', format: 'cjs', platform: 'node', outfile });
   /** @type {typeof import('../../src/coursework/grader/grading-file.js')} */
-  const { gradingFileShape: grading } = createRequire(import.meta.url)(outfile);
+  const { gradingFileSchema: grading } = createRequire(import.meta.url)(outfile);
   return formatSchema(
     grading.schema,
     'Peerster grading file',

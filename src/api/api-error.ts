@@ -21,7 +21,7 @@ const CLI_TERMS = {
 } as const;
 
 /** Builds an error message. `term` translates an API term for the reader, who may be using the API or the CLI. */
-export type MessageBuilder = (term: (apiTerm: keyof typeof CLI_TERMS) => string) => string;
+export type ErrorMessageBuilder = (term: (apiTerm: keyof typeof CLI_TERMS) => string) => string;
 
 /**
  * Creates an error whose message refers to RPCs or request fields. The metadata key `commandLine` contains the same
@@ -29,7 +29,7 @@ export type MessageBuilder = (term: (apiTerm: keyof typeof CLI_TERMS) => string)
  */
 export function apiError(
   code: ErrorCode,
-  buildMessage: MessageBuilder,
+  buildMessage: ErrorMessageBuilder,
   metadata: Readonly<Record<string, string>> = {},
 ): PeersterError {
   const message = buildMessage((apiTerm) => apiTerm);

@@ -63,7 +63,7 @@ function toAscii(value: string): string {
 }
 
 /** Decodes a percent-encoded header value, such as a non-ASCII node name. Returns malformed input unchanged. */
-export function decodePercent(text: string): string {
+export function decodePercentEncoding(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

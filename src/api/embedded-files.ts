@@ -4,7 +4,7 @@ import type { LocalFile } from '../core/files/catalog.js';
 import type { ChangeNotifier } from '../node/control/change-notifier.js';
 import { cancelDownload, followDownload, type TransferProgress } from '../node/control/follow-files.js';
 import type { NodeControl } from '../node/control/node-control.js';
-import { iterateWithPublicErrors, throwPublic, withPublicErrors } from './public-errors.js';
+import { iterateWithPublicErrors, throwPublicError, withPublicErrors } from './public-errors.js';
 
 export type { TransferProgress as DownloadProgress };
 
@@ -89,7 +89,7 @@ export class NodeFiles {
       if (download.error !== undefined) throw download.error;
       return toSummary(download.file as LocalFile);
     } catch (error) {
-      return throwPublic(error);
+      return throwPublicError(error);
     }
   }
 

@@ -10,14 +10,14 @@ import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
 import type { LogEntry, LogEntryKind, MessageLog } from '../core/rumors/log.js';
-import { awaitVector, ChangeNotifier } from '../node/control/change-notifier.js';
+import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
-import { LineFormatter, PRINTED_KINDS } from '../node/logging/line-formatter.js';
+import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
 import { VERSION } from '../version.js';
 import { NodeFiles } from './embedded-files.js';
-import { throwPublic, withPublicErrors } from './public-errors.js';
+import { throwPublicError, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
 
 /** Options for {@link EmbeddedNode.open}. */
@@ -138,13 +138,13 @@ export class EmbeddedNode implements AsyncDisposable {
    */
   static async open(options: EmbeddedNodeOptions): Promise<EmbeddedNode> {
     const { gossipAddress = '127.0.0.1:0', peers } = options;
-    const udp = await openUdpNode({ ...options, gossipAddress, peers: peers?.map(addressOf) }).catch(throwPublic);
+    const udp = await openUdpNode({ ...options, gossipAddress, peers: peers?.map(addressOf) }).catch(throwPublicError);
     const node = new EmbeddedNode(udp);
     try {
       if (options.uiPort !== undefined) await node.serve(options.uiPort, options);
     } catch (error) {
       await node.close();
-      throwPublic(error);
+      throwPublicError(error);
     }
     return node;
   }
@@ -231,7 +231,7 @@ export class EmbeddedNode implements AsyncDisposable {
     try {
       yield* followSearch(this.udp, this.notifier, search, signal);
     } catch (error) {
-      throwPublic(error);
+      throwPublicError(error);
     } finally {
       if (!this.closing.aborted) this.udp.command(({ services }) => services.searches.cancel(search.id));
     }
@@ -255,7 +255,7 @@ export class EmbeddedNode implements AsyncDisposable {
   ): Promise<void> {
     const lastIds: [string, number][] = vector instanceof Map ? [...vector] : Object.entries(vector);
     const nextIds = lastIds.map(([origin, lastId]) => [origin, lastId + 1] as const);
-    return withPublicErrors(() => awaitVector(this.udp, this.notifier, nextIds, { timeout, signal }));
+    return withPublicErrors(() => awaitVersionVector(this.udp, this.notifier, nextIds, { timeout, signal }));
   }
 
   /**
@@ -325,7 +325,7 @@ export class EmbeddedNode implements AsyncDisposable {
    */
   onOutput(listener: (lines: string) => void): () => void {
     const formatter = new LineFormatter(() => this.udp.query((node) => node.neighbors));
-    return this.udp.onEvent(PRINTED_KINDS, (event) => {
+    return this.udp.onEvent(PRINTED_EVENT_KINDS, (event) => {
       const text = formatter.format(event);
       if (text !== '') listener(text);
     });

@@ -13,7 +13,7 @@ import type {
 import { awaitChange, type WaitOptions } from '../node/control/change-notifier.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../node/control/node-control.js';
-import { apiError, type MessageBuilder } from './api-error.js';
+import { apiError, type ErrorMessageBuilder } from './api-error.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
 import { cancelSearch, downloadFile, listFiles, readFile, searchFiles, shareFile } from './methods/files.js';
 import { awaitRumors, listMessages, toWaitOptions, watchRumors } from './methods/messages.js';
@@ -133,7 +133,7 @@ class MessageSender {
     );
     if (await awaitChange(control, notifier, () => control.query(isDone), wait).finally(cancelRequest)) return;
     const replicaCount = id === 0 ? 0 : 1 + control.query((node) => node.replication.countReplicas(id));
-    const buildMessage: MessageBuilder = (term) =>
+    const buildMessage: ErrorMessageBuilder = (term) =>
       id === 0
         ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${term('request_id')}`
         : `${replicaCount} of ${minReplicas} nodes have stored the message so far; retry with the same ${term('request_id')} to keep waiting`;
@@ -194,7 +194,7 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Se
     );
   const peers = neighbors.length;
   if (minReplicas <= peers + 1) return;
-  const buildMessage: MessageBuilder = (term) =>
+  const buildMessage: ErrorMessageBuilder = (term) =>
     `${term('min_replicas')} is ${minReplicas}, but the maximum is ${peers + 1} (this node and its neighbors); request fewer replicas, or add peers`;
   throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(peers) });
 }

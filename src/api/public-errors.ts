@@ -6,7 +6,7 @@ import { PeersterError as CoreError } from '../core/protocol/errors.js';
 import { GRPC_STATUS_CODES } from './status-codes.js';
 
 /** Converts an internal error to the package's public error type and throws it. Other errors are rethrown unchanged. */
-export function throwPublic(error: unknown): never {
+export function throwPublicError(error: unknown): never {
   if (!(error instanceof CoreError)) throw error;
   throw new PeersterError(GRPC_STATUS_CODES[error.code], error.code, error.message, error.metadata);
 }
@@ -15,9 +15,9 @@ export function throwPublic(error: unknown): never {
 export function withPublicErrors<T>(operation: () => T): T {
   try {
     const result = operation();
-    return result instanceof Promise ? (result.catch(throwPublic) as T) : result;
+    return result instanceof Promise ? (result.catch(throwPublicError) as T) : result;
   } catch (error) {
-    return throwPublic(error);
+    return throwPublicError(error);
   }
 }
 
@@ -26,6 +26,6 @@ export async function* iterateWithPublicErrors<T>(source: AsyncIterable<T>): Asy
   try {
     yield* source;
   } catch (error) {
-    throwPublic(error);
+    throwPublicError(error);
   }
 }

@@ -6,7 +6,7 @@ import { PeersterError } from '../core/protocol/errors.js';
 import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
 import type { NodeControl } from '../node/control/node-control.js';
 import { listMethodPaths } from './access/method-scopes.js';
-import { decodePercent } from './call-context.js';
+import { decodePercentEncoding } from './call-context.js';
 import { createNodeMethods, NODE_METADATA_KEY } from './node-route.js';
 import { createNodeService } from './node-service.js';
 import type { InstrumentationOptions, RpcMethod } from './rpc-method.js';
@@ -54,10 +54,10 @@ function guardMethod(name: string, method: RpcMethod, filesDisabledReason?: stri
     if (filesDisabledReason !== undefined && /(Share|Search|Download)File/.test(method.path))
       throw new PeersterError('UNSUPPORTED', filesDisabledReason);
     const requested = metadata.get(NODE_METADATA_KEY);
-    if (requested === undefined || requested === name || decodePercent(requested) === name) return;
+    if (requested === undefined || requested === name || decodePercentEncoding(requested) === name) return;
     throw new PeersterError(
       'UNKNOWN_NODE',
-      `unknown node "${decodePercent(requested)}"; this server runs only node "${name}"`,
+      `unknown node "${decodePercentEncoding(requested)}"; this server runs only node "${name}"`,
     );
   };
   const call: RpcMethod['call'] = (requests, context) => {

@@ -7,7 +7,7 @@
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import * as api from '../gen/peerster/v1/node.js';
 import type { CredentialFlags } from './commander-command.js';
-import { type Flag, type FlagValues, goCommand, parseInteger } from './go-flags.js';
+import { commandWithGoFlags, type Flag, type FlagValues, parseInteger } from './go-flags.js';
 import type { Io } from './io.js';
 
 async function run(values: FlagValues, io: Io): Promise<number> {
@@ -15,7 +15,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   const request = parseClientRequest(values);
   if (typeof request === 'string') {
     io.out(`${request}\n`);
-    if (request === BAD_COMBINATION_MESSAGE)
+    if (request === BAD_FLAG_COMBINATION_MESSAGE)
       io.err(
         'peerster client: specify an action, for example -msg=hello; use -help to list the valid flag combinations\n',
       );
@@ -129,7 +129,7 @@ client would. With -strict, it exits with status 1.
 `;
 
 /** The `peerster client` command, which sends one request to a node and exits. */
-export const clientCommand = goCommand({
+export const clientCommand = commandWithGoFlags({
   usage: CLIENT_USAGE,
   flagGroups: { Flags: CLIENT_FLAGS },
   notes: CLIENT_NOTES,
@@ -211,7 +211,7 @@ interface ClientRequest {
 }
 
 /** The error line that the course's client prints, byte for byte, for an invalid combination of flags. */
-export const BAD_COMBINATION_MESSAGE = 'ERROR (Bad argument combination)';
+export const BAD_FLAG_COMBINATION_MESSAGE = 'ERROR (Bad argument combination)';
 /** The error line that the course's client prints, byte for byte, for an invalid metahash. */
 export const BAD_HASH_MESSAGE = 'ERROR (Unable to decode hex hash)';
 
@@ -225,7 +225,7 @@ const FLAG_ORDER = ['msg', 'dest', 'file', 'index', 'request', 'keywords', 'budg
  */
 export function parseClientRequest(
   values: FlagValues,
-): ClientRequest | typeof BAD_COMBINATION_MESSAGE | typeof BAD_HASH_MESSAGE {
+): ClientRequest | typeof BAD_FLAG_COMBINATION_MESSAGE | typeof BAD_HASH_MESSAGE {
   const valueOf = (name: (typeof FLAG_ORDER)[number]) => values.get(name) ?? '';
   switch (FLAG_ORDER.filter((name) => valueOf(name) !== '').join(' ')) {
     case 'msg':
@@ -249,7 +249,7 @@ export function parseClientRequest(
       };
     }
     default:
-      return BAD_COMBINATION_MESSAGE;
+      return BAD_FLAG_COMBINATION_MESSAGE;
   }
 }
 

@@ -27,14 +27,14 @@ import { withBuiltPrograms } from '../testbed/runner/open-network.js';
 import type { CourseYear } from '../testbed/scenario/courses/years.js';
 import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
 import {
-  courseOf,
+  courseOfProgram,
   DEFAULT_PROGRAM,
   type ExternalProgram,
   type ProgramAssignment,
   type ProgramInterface,
   UNSUPPORTED_COURSE_MESSAGE,
 } from '../testbed/scenario/programs/external-program.js';
-import { splitFailure } from '../testbed/supervisor/process-handle.js';
+import { splitFailureMessage } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
   applyAndPrintRecipes,
@@ -154,7 +154,7 @@ async function check(command: readonly string[], program: ExternalProgram, flags
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
   const failed = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
-  const reasons = results.failures.slice(0, 1).map((failure) => splitFailure(failure).title);
+  const reasons = results.failures.slice(0, 1).map((failure) => splitFailureMessage(failure).title);
   if (failed.length > 0) reasons.push(`${formatCount(failed.length, 'requirement')} failed: ${failed.join(', ')}`);
   if (reasons.length > 0) throw new Error(reasons.join('; '));
   if (results.requirements.every(({ state }) => state === 'skipped'))
@@ -185,7 +185,7 @@ async function buildAndCheck(program: ExternalProgram, flags: ConformFlags, io: 
   if (program.isSandboxed) checkSandboxAvailable();
   return withBuiltPrograms(applyAndPrintRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
     const { program: built } = first as ProgramAssignment;
-    if (!courseOf(built).usesPeersterProtocol)
+    if (!courseOfProgram(built).usesPeersterProtocol)
       throw new UsageError(`${UNSUPPORTED_COURSE_MESSAGE}; use "peerster network run" instead`);
     await (program.isSandboxed ? rerunIsolated(built, io) : checkInProcess(built));
   });

@@ -74,13 +74,15 @@ export function parseCommandWords(words: readonly string[]): readonly string[] {
  * Converts any file names in a command to absolute paths, because the command will run in another directory. A bare
  * program name is left unchanged and is looked up on the PATH, even if a local file has the same name.
  */
-export function resolveFiles(words: readonly string[]): readonly string[] {
+export function resolveFileArguments(words: readonly string[]): readonly string[] {
   return words.map((word, i) => ((isPath(word) ? existsSync(word) : i > 0 && isFile(word)) ? resolve(word) : word));
 }
 
-/** Applies `resolveFiles` to the node and client commands of a program, so that they work from any directory. */
+/**
+ * Applies `resolveFileArguments` to the node and client commands of a program, so that they work from any directory.
+ */
 export function resolveProgramFiles(program: ExternalProgram): ExternalProgram {
-  const find = (command: string) => resolveFiles(splitShellWords(command)).map(quoteShellWord).join(' ');
+  const find = (command: string) => resolveFileArguments(splitShellWords(command)).map(quoteShellWord).join(' ');
   return {
     ...program,
     node: find(program.node),

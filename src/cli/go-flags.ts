@@ -212,7 +212,7 @@ interface GoCommandOptions {
 }
 
 /** Creates a command that parses Go-style flags and prints its help on request. */
-export function goCommand({ usage, flagGroups, notes, showsVariables, run }: GoCommandOptions): Command {
+export function commandWithGoFlags({ usage, flagGroups, notes, showsVariables, run }: GoCommandOptions): Command {
   const flags = Object.values(flagGroups).flat();
   const command = async (argv: readonly string[], io: Io): Promise<number> => {
     try {

@@ -35,16 +35,16 @@ import {
   parseGradingFile,
 } from '../coursework/grader/grading-file.js';
 import {
+  createUngradedResult,
   findCommonFailures,
   type GraderOptions,
   GradingQueue,
   getDefaultJobCount,
   gradeSubmission,
-  notYetGraded,
   type QueuedSubmission,
   shouldRetry,
 } from '../coursework/grader/grading-queue.js';
-import { computeFingerprint, ResultStore } from '../coursework/grader/result-store.js';
+import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
 import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
@@ -413,7 +413,7 @@ function attributeSharedFailures(
   results: ReadonlyMap<string, SubmissionResult>,
   { penalizeSharedFailures }: GradingConfig,
 ): readonly SubmissionResult[] {
-  const resultOf = ({ name }: Submission) => results.get(name) ?? notYetGraded(name);
+  const resultOf = ({ name }: Submission) => results.get(name) ?? createUngradedResult(name);
   const common = penalizeSharedFailures
     ? []
     : findCommonFailures(submissions.filter(({ directory }) => directory !== undefined).map(resultOf));
@@ -450,7 +450,7 @@ async function findCandidates(
   const program = createHash('sha256').update(readFileSync(findBuiltProgram())).digest('hex');
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
-    const fingerprint = await computeFingerprint(submission, { grading, isSandboxed, program });
+    const fingerprint = await hashGradingInputs(submission, { grading, isSandboxed, program });
     const known = regrade.some((student) => belongsToStudent(student, submission.name))
       ? undefined
       : store.read(submission.name, fingerprint);

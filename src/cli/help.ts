@@ -1,5 +1,5 @@
-// The list of commands, the top-level help and the version output. The launcher calls `tryFastPath` to print help and
-// version without loading the program bundle.
+// The list of commands, the top-level help and the version output. The launcher calls `tryPrintHelpOrVersion` to print
+// help and version without loading the program bundle.
 
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
@@ -108,7 +108,7 @@ export function formatUnknownCommand(name: string): string {
  *
  * @returns The exit status, or undefined if the arguments require a command to be loaded.
  */
-export function tryFastPath(argv: readonly string[], io: Pick<Io, 'out' | 'err'>): number | undefined {
+export function tryPrintHelpOrVersion(argv: readonly string[], io: Pick<Io, 'out' | 'err'>): number | undefined {
   const [name, ...rest] = argv;
   if (name === undefined) {
     io.err(HELP);

@@ -2,7 +2,7 @@
 // message and an exit status.
 import { PeersterError } from '../core/protocol/errors.js';
 import { escapeInvisibleCharacters } from '../core/protocol/names.js';
-import { type CommandName, formatUnknownCommand, tryFastPath } from './help.js';
+import { type CommandName, formatUnknownCommand, tryPrintHelpOrVersion } from './help.js';
 import { type Command, ErrorWithHint, ExitError, type Io, UsageError } from './io.js';
 
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
@@ -40,7 +40,7 @@ const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => P
  */
 export async function main(argv: readonly string[], io: Io): Promise<number> {
   const [name, ...rest] = argv;
-  const fastStatus = tryFastPath(argv, io);
+  const fastStatus = tryPrintHelpOrVersion(argv, io);
   if (fastStatus !== undefined) return fastStatus;
   if (name === 'help') return main([...rest, '--help'], io);
   if (isLoadable(name as string)) return runCommand(name as keyof typeof LOADERS, rest, io);

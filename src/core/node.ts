@@ -15,7 +15,7 @@
 
 import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
-import type { Dissemination, NodeParts } from './dissemination/dissemination.js';
+import type { Dissemination, NodeComponents } from './dissemination/dissemination.js';
 import { ReplicaTracker } from './dissemination/replica-tracker.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
@@ -486,9 +486,9 @@ export class Node {
   }
 
   /**
-   * Performs address validation for an incoming Status (X11 in docs/reference/protocol.md). If the Status contains a challenge,
-   * replies with the response and this node's next IDs for the listed origins. If the sender is unvalidated and
-   * supports extensions, also sends it a challenge.
+   * Performs address validation for an incoming Status (X11 in docs/reference/protocol.md). If the Status contains a
+   * challenge, replies with the response and this node's next IDs for the listed origins. If the sender is unvalidated
+   * and supports extensions, also sends it a challenge.
    */
   private checkAddress(status: Status, from: Peer): void {
     const { peers, outbox, vector } = this.parts;
@@ -545,7 +545,7 @@ export interface NodeOptions {
   /** The dissemination strategy. Defaults to rumor mongering. */
   readonly strategy?: DisseminationFactory | undefined;
   /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
-  readonly capabilitiesOf?: NodeParts['capabilitiesOf'];
+  readonly capabilitiesOf?: NodeComponents['capabilitiesOf'];
   readonly connections?: Connections | undefined;
   /** Returns the signing options for the named node. Called once if the `signatures` setting is enabled. */
   readonly signing?: ((name: string) => SigningOptions) | undefined;
@@ -557,7 +557,7 @@ export interface NodeOptions {
  * The context, timers, outbox and shared state that all components of a node receive. These roles are combined in one
  * object to save memory in networks of a million nodes.
  */
-class NodeRuntime extends Timers implements Context, NodeParts, GuardedOutbox {
+class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutbox {
   readonly name: string;
   now: number;
   readonly random: Random;
@@ -565,7 +565,7 @@ class NodeRuntime extends Timers implements Context, NodeParts, GuardedOutbox {
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
-  readonly capabilitiesOf: NodeParts['capabilitiesOf'];
+  readonly capabilitiesOf: NodeComponents['capabilitiesOf'];
   readonly connections: Connections | undefined;
   private readonly host: Outbox;
   /** Delays outgoing packets until the data that they depend on is durable. Undefined if the log is not persistent. */

@@ -35,7 +35,11 @@ interface SigningHistory {
 }
 
 /** Loads and validates the signing keys for the node with the given name. Throws UNREADABLE_FILE or INVALID_REQUEST. */
-export function openSigning(name: string, files: SigningFiles, history: SigningHistory | undefined): SigningOptions {
+export function loadSigningKeys(
+  name: string,
+  files: SigningFiles,
+  history: SigningHistory | undefined,
+): SigningOptions {
   const path = files.key ?? (history === undefined ? undefined : join(history.directory, 'sign-key.pem'));
   if (path !== undefined && history?.signingKey !== undefined) checkSameKey(name, path, history.signingKey);
   const isNewKey = path === undefined || !existsSync(path);

@@ -12,7 +12,7 @@ import { NetworkList } from './network/network-list.js';
 import { NetworkView } from './network/network-view.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
-import { areToolsOpen } from './network/session.js';
+import { areSidePanelsOpen } from './network/session.js';
 import { NodeView } from './node/node-view.js';
 import { linkTo, type PageRoute, route } from './route.js';
 import { wait } from './ui/browser.js';
@@ -173,8 +173,8 @@ function Header({ api, currentRoute: { network, node } }: { readonly api: Api; r
       {network !== undefined && node === undefined && (
         <button
           type="button"
-          aria-pressed={areToolsOpen.value}
-          onClick={() => (areToolsOpen.value = !areToolsOpen.value)}
+          aria-pressed={areSidePanelsOpen.value}
+          onClick={() => (areSidePanelsOpen.value = !areSidePanelsOpen.value)}
         >
           Tools
         </button>

@@ -35,9 +35,9 @@ import {
   STRATEGY_MESSAGE_FORMAT,
 } from './message-format.js';
 import {
+  beginLengthDelimitedField,
   bytesFieldSize,
-  closeField,
-  openField,
+  endLengthDelimitedField,
   ProtobufReader,
   textFieldSize,
   uintFieldSize,
@@ -182,12 +182,12 @@ export function encodedSize(packet: Packet | Bundle): number {
 function writePacket(packet: Packet | Bundle, dialect: Dialect, offset: number): number {
   const greeting = packet.kind === 'strategyMessage' ? packet.greeting : undefined;
   const start = greeting === undefined ? offset : writePacket(greeting, dialect, offset);
-  const body = openField(
+  const body = beginLengthDelimitedField(
     scratch,
     start,
     greeting === undefined ? (PACKET_FIELD_NUMBERS[packet.kind] << 3) | WireType.bytes : GREETED_TAG,
   );
-  return closeField(scratch, body, writeBody(packet, dialect, scratch, body));
+  return endLengthDelimitedField(scratch, body, writeBody(packet, dialect, scratch, body));
 }
 
 function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array, offset: number): number {
@@ -364,12 +364,12 @@ export function rumorSizeInBundle(rumor: Rumor): number {
 function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, offset: number): number {
   let end = offset;
   for (let i = 0; i < rumors.length; i++) {
-    const body = openField(target, end, BUNDLE_RUMORS);
-    end = closeField(target, body, writeRumor(rumors[i] as Rumor, target, body));
+    const body = beginLengthDelimitedField(target, end, BUNDLE_RUMORS);
+    end = endLengthDelimitedField(target, body, writeRumor(rumors[i] as Rumor, target, body));
   }
   if (tree === undefined) return end;
-  const body = openField(target, end, BUNDLE_TREE);
-  return closeField(target, body, writeTreeStatus(tree, target, body));
+  const body = beginLengthDelimitedField(target, end, BUNDLE_TREE);
+  return endLengthDelimitedField(target, body, writeTreeStatus(tree, target, body));
 }
 
 /** Returns the number of rumors in a datagram. A simple message counts as one rumor. */
@@ -428,8 +428,8 @@ function readEntry(reader: ProtobufReader): TreeEntry {
 function writeTreeStatus({ entries }: TreeStatus, target: Uint8Array, offset: number): number {
   let end = offset;
   for (const entry of entries) {
-    const body = openField(target, end, TREE_ENTRIES);
-    end = closeField(target, body, writeEntry(entry, target, body));
+    const body = beginLengthDelimitedField(target, end, TREE_ENTRIES);
+    end = endLengthDelimitedField(target, body, writeEntry(entry, target, body));
   }
   return end;
 }

@@ -24,9 +24,9 @@ import {
   strategyMessage,
 } from '../core/protocol/packet.js';
 import {
+  beginLengthDelimitedField,
   bytesFieldSize,
-  closeField,
-  openField,
+  endLengthDelimitedField,
   type ProtobufReader,
   WireType,
   writeBytesField,
@@ -130,10 +130,10 @@ const numbers = (number: number): Field<readonly number[]> => ({
     return read;
   },
   write(target, offset, tag, values) {
-    const body = openField(target, offset, tag);
+    const body = beginLengthDelimitedField(target, offset, tag);
     let end = body;
     for (const value of values) end = writeVarint(target, end, value);
-    return closeField(target, body, end);
+    return endLengthDelimitedField(target, body, end);
   },
 });
 
@@ -146,8 +146,8 @@ const message = <M extends object>(number: number, format: MessageFormat<M>): Fi
     return read;
   },
   write(target, offset, tag, value) {
-    const body = openField(target, offset, tag);
-    return closeField(target, body, format.write(value, target, body));
+    const body = beginLengthDelimitedField(target, offset, tag);
+    return endLengthDelimitedField(target, body, format.write(value, target, body));
   },
 });
 

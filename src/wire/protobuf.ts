@@ -195,22 +195,22 @@ export function writeBytesField(target: Uint8Array, offset: number, tag: number,
 }
 
 export function writeTextField(target: Uint8Array, offset: number, tag: number, text: string): number {
-  const body = openField(target, offset, tag);
-  return closeField(target, body, writeText(target, body, text));
+  const body = beginLengthDelimitedField(target, offset, tag);
+  return endLengthDelimitedField(target, body, writeText(target, body, text));
 }
 
 /**
  * Starts a length-delimited field and reserves one byte for its length. Returns the offset at which the body starts.
  */
-export function openField(target: Uint8Array, offset: number, tag: number): number {
+export function beginLengthDelimitedField(target: Uint8Array, offset: number, tag: number): number {
   return writeVarint(target, offset, tag) + 1;
 }
 
 /**
- * Writes the length of a field that `openField` started, and returns the end offset. A body of 128 bytes or more is
- * shifted to fit the longer length prefix, which is cheaper than measuring every body first.
+ * Writes the length of a field that `beginLengthDelimitedField` started, and returns the end offset. A body of 128
+ * bytes or more is shifted to fit the longer length prefix, which is cheaper than measuring every body first.
  */
-export function closeField(target: Uint8Array, body: number, end: number): number {
+export function endLengthDelimitedField(target: Uint8Array, body: number, end: number): number {
   const length = end - body;
   if (length < 0x80) {
     target[body - 1] = length;

@@ -6,7 +6,7 @@
 
 import { HASH_BYTES } from '../core/hashing/hash.js';
 import { rumor as plainRumor, type Rumor } from '../core/protocol/packet.js';
-import { NO_HASH, type RumorSignature, type SignatureScheme } from '../core/rumors/signatures.js';
+import { EMPTY_HASH, type RumorSignature, type SignatureScheme } from '../core/rumors/signatures.js';
 import { rumorSize, SIGNATURE_TAGS as TAGS, writeRumor } from './codec.js';
 import { bytesFieldSize, ProtobufReader, uintFieldSize, writeBytesField, writeUintField } from './protobuf.js';
 
@@ -36,7 +36,7 @@ export class ProtobufSignatureScheme implements SignatureScheme {
   }
 
   prepare(rumor: Rumor, signature: RumorSignature | undefined): Rumor {
-    const raw = signature === undefined ? writeLinkedRumor(rumor) : writeSignedRumor(rumor, signature, undefined);
+    const raw = signature === undefined ? writeHashChainedRumor(rumor) : writeSignedRumor(rumor, signature, undefined);
     return plainRumor(rumor.origin, rumor.id, rumor.text, raw);
   }
 
@@ -101,8 +101,8 @@ export function readRumorSignature({ id, raw }: Pick<Rumor, 'id' | 'raw'>): Rumo
   if (raw === undefined || !endsWithSignature(raw)) return undefined;
   reader.open(raw, 0, raw.length - SIGNATURE_FIELD_BYTES);
   let [runId, previousId] = [0, id - 1];
-  let previousHash: Uint8Array = NO_HASH;
-  let key: Uint8Array = NO_HASH;
+  let previousHash: Uint8Array = EMPTY_HASH;
+  let key: Uint8Array = EMPTY_HASH;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === TAGS.runId) runId = reader.uint32();
@@ -142,7 +142,7 @@ function isStartOfField(raw: Uint8Array, offset: number): boolean {
  * Encodes an unsigned rumor that is authenticated through a hash chain. The hash of the next rumor is left as a zeroed
  * placeholder.
  */
-export function writeLinkedRumor(rumor: Rumor): Uint8Array {
+export function writeHashChainedRumor(rumor: Rumor): Uint8Array {
   const raw = new Uint8Array(rumorSize(rumor) + NEXT_HASH_FIELD_BYTES);
   writeBytesField(raw, writeRumor(rumor, raw, 0), TAGS.nextHash, NO_BYTES.subarray(0, HASH_BYTES));
   return raw;

@@ -13,9 +13,9 @@ import {
 } from '../core/protocol/packet.js';
 import { STATUS_RANGE_FIELD, type StatusRange } from './message-format.js';
 import {
+  beginLengthDelimitedField,
   bytesFieldSize,
-  closeField,
-  openField,
+  endLengthDelimitedField,
   type ProtobufReader,
   textSize,
   uintFieldSize,
@@ -124,14 +124,14 @@ export function writeStatus(message: Status, target: Uint8Array, offset: number)
   if (message.challenge !== undefined) end = writeUintField(target, end, CHALLENGE, message.challenge);
   if (message.response !== undefined) end = writeUintField(target, end, RESPONSE, message.response);
   if (message.fingerprints === undefined) return end;
-  const body = openField(target, end, FINGERPRINTS);
-  return closeField(target, body, writeFingerprints(message.fingerprints, target, body));
+  const body = beginLengthDelimitedField(target, end, FINGERPRINTS);
+  return endLengthDelimitedField(target, body, writeFingerprints(message.fingerprints, target, body));
 }
 
 function writeWant(entry: Want, target: Uint8Array, offset: number): number {
-  const body = openField(target, offset, WANT);
+  const body = beginLengthDelimitedField(target, offset, WANT);
   const end = writeTextField(target, body, IDENTIFIER, entry.identifier);
-  return closeField(target, body, writeUintField(target, end, NEXT_ID, entry.nextId));
+  return endLengthDelimitedField(target, body, writeUintField(target, end, NEXT_ID, entry.nextId));
 }
 
 function writeScope(scope: StatusScope, target: Uint8Array, offset: number): number {
@@ -190,8 +190,8 @@ function endOf(range: RangeFingerprint | undefined): string {
 function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, offset: number): number {
   let end = writeUintField(target, offset, SALT, salt);
   for (let index = 0; index < ranges.length; index++) {
-    const body = openField(target, end, RANGES);
-    end = closeField(
+    const body = beginLengthDelimitedField(target, end, RANGES);
+    end = endLengthDelimitedField(
       target,
       body,
       writeFingerprint(ranges[index] as RangeFingerprint, endOf(ranges[index - 1]), target, body),

@@ -3,7 +3,12 @@
 import { resolve } from 'node:path';
 import { assert, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BAD_COMBINATION_MESSAGE, BAD_HASH_MESSAGE, CLIENT_FLAGS, parseClientRequest } from '../../src/cli/client.js';
+import {
+  BAD_FLAG_COMBINATION_MESSAGE,
+  BAD_HASH_MESSAGE,
+  CLIENT_FLAGS,
+  parseClientRequest,
+} from '../../src/cli/client.js';
 import {
   envVarForFlag,
   type Flag,
@@ -302,7 +307,7 @@ describe('parseClientRequest', () => {
     [['-budget=3']],
     [['-keywords=a', '-file=b']],
   ])('parseClientRequest reports the flags %j as an invalid combination', (argv) => {
-    expect(parseRequest(...argv)).toBe(BAD_COMBINATION_MESSAGE);
+    expect(parseRequest(...argv)).toBe(BAD_FLAG_COMBINATION_MESSAGE);
   });
 
   test.each(['12', `${HASH}00`, 'zz'.repeat(32)])('parseClientRequest rejects the invalid metahash %s', (hash) => {

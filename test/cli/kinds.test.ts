@@ -28,7 +28,7 @@ import {
   type LinkSelectorDefinition,
   type LinkSelectorKind,
 } from '../../src/testbed/scenario/faults/link-selector.js';
-import type { KindFields, UnitValues } from '../../src/testbed/scenario/kinds.js';
+import type { FieldDefinitions, ValueTypeByUnit } from '../../src/testbed/scenario/kinds.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
 import { ACTION_KINDS, type TimelineAction } from '../../src/testbed/scenario/timeline/timeline-entry.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
@@ -72,7 +72,7 @@ const ACTION_TIME_MS = 450;
  * Sample field values for each unit. Some units have several values because a single value would be invalid for certain
  * actions. For example, a running node cannot be restarted.
  */
-const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
+const VALUES: { readonly [U in keyof ValueTypeByUnit]: readonly ValueTypeByUnit[U][] } = {
   fraction: [0.4],
   ms: [20],
   bytes: [2_000],
@@ -102,7 +102,7 @@ const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
  * Generates three sets of sample values for the given fields. Later fields get larger numbers, so that the lower bound
  * of a range is below its upper bound.
  */
-function generateValues(fields: KindFields): readonly object[] {
+function generateValues(fields: FieldDefinitions): readonly object[] {
   return Array.from({ length: 3 }, (_, choice) =>
     Object.fromEntries(
       Object.entries(fields).map(([name, { unit }], index) => {
@@ -114,7 +114,7 @@ function generateValues(fields: KindFields): readonly object[] {
   );
 }
 
-const generateValue = (fields: KindFields) => generateValues(fields)[0] as object;
+const generateValue = (fields: FieldDefinitions) => generateValues(fields)[0] as object;
 
 const { write: file } = makeTestDirectory();
 const flow = (value: unknown) => stringify(value, { collectionStyle: 'flow', lineWidth: 0 }).trim();
@@ -202,7 +202,7 @@ test.each<LinkFault>([
 /**
  * Functions that convert an action's field to its API representation, keyed by unit. Other units need no conversion.
  */
-const API_CONVERTERS: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => unknown } = {
+const API_CONVERTERS: { readonly [U in keyof ValueTypeByUnit]?: (value: ValueTypeByUnit[U]) => unknown } = {
   nodes: (names) => ({ names }),
   ends: ([a, b]) => ({ a, b }),
   ids: (ids) => ({ ids }),
@@ -213,9 +213,9 @@ function toCommand({
   do: kind,
   ...fields
 }: Exclude<TimelineAction, { do: 'fault' }>): DeepPartial<EntryMessage>['action'] {
-  const definitions: KindFields = ACTION_KINDS[kind].fields;
+  const definitions: FieldDefinitions = ACTION_KINDS[kind].fields;
   const values = Object.entries(fields).map(([name, value]) => {
-    const { unit } = definitions[name] as KindFields[string];
+    const { unit } = definitions[name] as FieldDefinitions[string];
     return [
       name === 'from' ? 'node' : name,
       name === 'neighbors' ? value : (API_CONVERTERS[unit]?.(value as never) ?? value),
@@ -273,7 +273,7 @@ async function runOnCommandLine(
   return JSON.parse((await run('network', 'run', ...argv, '--json', '-')).io.stdout).runs[0].result;
 }
 
-test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
+test.each(Object.entries<{ readonly fields: FieldDefinitions }>(ASSERTION_KINDS))(
   'the assertion %s has the same result whether it is specified in a network file, through the API or on the command line',
   async (kind, { fields }) => {
     const assertion = { kind, ...generateValue(fields) } as Assertion;

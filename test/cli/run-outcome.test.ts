@@ -2,12 +2,12 @@
 
 import { expect, test } from 'vitest';
 import type { InputFile, ResolvedRunFlags } from '../../src/cli/network/read-network-file.js';
-import { checkOutcome, createReplayLink, suggestAfterInvalid } from '../../src/cli/network/run/run-file.js';
+import { adviceForInvalidOutcome, checkOutcome, createReplayLink } from '../../src/cli/network/run/run-file.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Replay } from '../../src/gen/peerster/v1alpha/network.js';
 import type { StrategyRuns } from '../../src/testbed/report/comparison.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
-import { runAll } from '../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { decodeReplay } from '../../src/web/network/replay.js';
@@ -22,7 +22,7 @@ const FILES: InputFile[] = [
 async function runPairNetwork(): Promise<{ readonly scenario: Scenario; readonly run: ScenarioRun }> {
   const [[path, file], [, graph]] = FILES as [InputFile, InputFile];
   const scenario = parseNetworkFile(new TextDecoder().decode(file), path, () => new TextDecoder().decode(graph));
-  const { runs } = await runAll(scenario, { engine: 'emulated', seed: 5, runs: 1, digest: true });
+  const { runs } = await runScenarioRepeatedly(scenario, { engine: 'emulated', seed: 5, runs: 1, digest: true });
   return { scenario, run: runs[0] };
 }
 
@@ -91,8 +91,8 @@ test('checkOutcome exits with status 3 if the machine was overloaded', async () 
 });
 
 test('the hint for an INVALID outcome suggests rerunning on an idle machine, or running peerster conform if protocol violations are suspected', () => {
-  expect(suggestAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
-  expect(suggestAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
+  expect(adviceForInvalidOutcome({ runs: [runWith()] })).toBe('try again when the machine is idle');
+  expect(adviceForInvalidOutcome({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
     'try again when the machine is idle, or test a single node with: peerster conform --only G3,G14 -- COMMAND',
   );
 });

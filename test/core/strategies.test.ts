@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import {
   customStrategyFactory,
-  factoryFromFunction,
+  strategyFactoryFromFunction,
   strategyHash,
 } from '../../src/core/dissemination/custom-strategy.js';
 import type { Strategy, StrategyContext, StrategyFactory } from '../../src/core/dissemination/strategy.js';
@@ -99,7 +99,7 @@ function openRing(strategies: readonly (StrategyFactory | undefined)[], settings
       index,
       peers: [...new Set([(index + 1) % size, (index + size - 1) % size])],
       settings: { idRecoveryTimeout: 0, ...settings },
-      ...(create !== undefined && { strategy: factoryFromFunction(create) }),
+      ...(create !== undefined && { strategy: strategyFactoryFromFunction(create) }),
     }),
   );
   return { network, nodes };
@@ -271,7 +271,7 @@ describe('custom strategies', () => {
       strategy.every(100, () => calls.push(strategy.now));
       return {};
     };
-    const node = new NodeHarness({ strategy: factoryFromFunction(create) });
+    const node = new NodeHarness({ strategy: strategyFactoryFromFunction(create) });
     node.now = 1_050;
     node.run(() => {});
     node.wait(100);
@@ -410,7 +410,7 @@ describe('messages exchanged between custom strategies', () => {
   test("a custom strategy's message to a newly connected peer is queued until the peer answers a small, rate-limited Status packet", () => {
     const { create, views } = spy();
     const node = new NodeHarness({
-      strategy: factoryFromFunction(create),
+      strategy: strategyFactoryFromFunction(create),
       settings: { extensions: 1, amplificationLimit: 3 },
     });
     const [strategy] = views as [StrategyContext];

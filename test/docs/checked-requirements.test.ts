@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   CONFORMANCE_CHECKS,
-  PASSIVE_REQUIREMENTS,
+  PASSIVELY_CHECKED_REQUIREMENTS,
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
 } from '../../src/coursework/conformance/checks/all.js';
@@ -15,7 +15,7 @@ const protocol = readFileSync(new URL('../../docs/reference/protocol.md', import
 const goMutants = readFileSync(new URL('../fixtures/go-node/mutants.go', import.meta.url), 'utf8');
 const checked = new Set([
   ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
-  ...Object.keys(PASSIVE_REQUIREMENTS),
+  ...Object.keys(PASSIVELY_CHECKED_REQUIREMENTS),
 ]);
 
 test('the conformance checker lists the same requirements as docs/reference/protocol.md, in the same order', () => {

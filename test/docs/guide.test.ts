@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { CONFORMANCE_CHECKS, PASSIVE_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
+import { CONFORMANCE_CHECKS, PASSIVELY_CHECKED_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, sectionLink } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 
@@ -13,7 +13,7 @@ test('the guide introduces each requirement only once, and the conformance check
   const introduced = GUIDE_CHAPTERS.flatMap(({ requirements }) => requirements);
   const checked = new Set([
     ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
-    ...Object.keys(PASSIVE_REQUIREMENTS),
+    ...Object.keys(PASSIVELY_CHECKED_REQUIREMENTS),
   ]);
   expect(introduced.length).toBe(new Set(introduced).size);
   expect(introduced.filter((requirement) => !checked.has(requirement))).toEqual([]);

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runAll } from '../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
@@ -24,7 +24,7 @@ async function runNetwork(fault: string, network: string, nodes = '"*"'): Promis
   const reference =
     fault === '' ? `- { nodes: [n1], interface: http, node: ${process.execPath} ${PROGRAM} course }` : '';
   const scenario = parseNetworkFile(`profile: 2021\nprograms:\n${own}\n${reference}\n${network}`, 'network.yaml');
-  const { runs } = await runAll(scenario, { engine: 'processes', seed: 1, runs: 1 });
+  const { runs } = await runScenarioRepeatedly(scenario, { engine: 'processes', seed: 1, runs: 1 });
   return runs.flatMap(({ assertionResults, result }) => [
     ...result.failures,
     ...assertionResults.flatMap(({ assertion, passed }) => (passed ? [] : assertion)),

@@ -18,7 +18,7 @@ import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
 import { PortAllocator } from '../../src/testbed/external/build/external-programs.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
-import { runAll } from '../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
@@ -266,9 +266,9 @@ describe('external program lifecycle and failures', () => {
       const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
       const onRun = (network: ScenarioRunner) =>
         void directories.push(network.engine.externalNode?.(0)?.directory ?? '');
-      expect((await runAll({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs).toHaveLength(
-        2,
-      );
+      expect(
+        (await runScenarioRepeatedly({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs,
+      ).toHaveLength(2);
       const builds = readFileSync(log, 'utf8').trim().split('\n');
       rmSync(log);
       expect(builds).toHaveLength(1);
@@ -276,7 +276,7 @@ describe('external program lifecycle and failures', () => {
       expect([...builds, ...directories].filter((each) => existsSync(each))).toEqual([]);
       expect(descendantsOf(process.pid)).toEqual(before);
       await expect(
-        runAll(
+        runScenarioRepeatedly(
           {
             ...scenario,
             programs: [{ nodes: ['*'], program: shellProgram('true', { directory, build: ['exit 2'] }) }],

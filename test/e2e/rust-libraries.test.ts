@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
-import { runAll } from '../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import { ENGINE_BY_INTERFACE } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
@@ -25,7 +25,7 @@ async function runExample(example: string, connection: 'stdio' | 'sockets'): Pro
     program: { ...program, interface: connection, directory },
   }));
   const engine = ENGINE_BY_INTERFACE[connection];
-  return (await runAll({ ...file, programs, engine }, { engine, seed: 1, runs: 1 })).runs[0];
+  return (await runScenarioRepeatedly({ ...file, programs, engine }, { engine, seed: 1, runs: 1 })).runs[0];
 }
 
 test.each(CONNECTIONS)(

@@ -13,7 +13,7 @@ import {
   type TraceEntry,
 } from '../../src/testbed/runner/diff/diff-runs.js';
 import { openNetwork, withProgramPool } from '../../src/testbed/runner/open-network.js';
-import { runAll } from '../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import {
   buildCounterexample,
   type Counterexample,
@@ -58,12 +58,17 @@ const withPrograms = (text: string, node: string, more = ''): string =>
 
 async function runNetwork(
   text: string,
-  options: Partial<Parameters<typeof runAll>[1]> = {},
+  options: Partial<Parameters<typeof runScenarioRepeatedly>[1]> = {},
 ): Promise<readonly ScenarioRun[]> {
-  return (await runAll(parseNetworkFile(text, 'file'), { engine: 'emulated', seed: 1, runs: 1, ...options })).runs;
+  return (
+    await runScenarioRepeatedly(parseNetworkFile(text, 'file'), { engine: 'emulated', seed: 1, runs: 1, ...options })
+  ).runs;
 }
 
-async function runOnce(text: string, options: Partial<Parameters<typeof runAll>[1]> = {}): Promise<ScenarioRun> {
+async function runOnce(
+  text: string,
+  options: Partial<Parameters<typeof runScenarioRepeatedly>[1]> = {},
+): Promise<ScenarioRun> {
   return (await runNetwork(text, options))[0] as ScenarioRun;
 }
 
@@ -148,7 +153,13 @@ describe('stdio nodes', () => {
       text: expect.stringMatching(/^status: next ID n\d 2$/),
     });
     const again = parseNetworkFile(formatNetworkFile(smallest.scenario), 'smallest');
-    const { runs } = await runAll(again, { engine: 'emulated', seed: 1, runs: 2, sameSeed: true, digest: true });
+    const { runs } = await runScenarioRepeatedly(again, {
+      engine: 'emulated',
+      seed: 1,
+      runs: 2,
+      sameSeed: true,
+      digest: true,
+    });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['FAIL', 'FAIL']);
     expect(runs[0]?.digest).toBe(runs[1]?.digest);
   });
@@ -208,7 +219,7 @@ describe('stdio nodes', () => {
       nodes,
       program: { ...program, limits: { ...DEFAULT_PROGRAM_LIMITS, client: 1_000 } },
     }));
-    const { runs } = await runAll({ ...file, programs }, { engine: 'emulated', seed: 1, runs: 1 });
+    const { runs } = await runScenarioRepeatedly({ ...file, programs }, { engine: 'emulated', seed: 1, runs: 1 });
     expect(runs[0]?.result).toMatchObject({ outcome: 'FAIL', failures: [expect.stringMatching(reason)] });
   });
 

@@ -21,7 +21,7 @@ export const NODE = [
     '&& performance.now() - heardAt < SILENCE_TIMEOUT_MS',
     '',
   ],
-  ['await-returns-before-sync', 'control/change-notifier.ts', 'await awaitSavedForReaders(control);', ''],
+  ['await-returns-before-sync', 'control/change-notifier.ts', 'await awaitMessagesSaved(control);', ''],
   [
     'forgery-logging-is-not-throttled',
     'logging/event-logger.ts',

@@ -43,14 +43,14 @@ export const SCENARIO = [
   [
     'session-downtime-exceeds-churn-end',
     'churn/churn.ts',
-    'time = Math.min(churn.until, time + sampleWholeDuration(churn.downtime, nodeRandom));',
-    'time += sampleWholeDuration(churn.downtime, nodeRandom);',
+    'time = Math.min(churn.until, time + sampleDurationMs(churn.downtime, nodeRandom));',
+    'time += sampleDurationMs(churn.downtime, nodeRandom);',
   ],
   [
     'crash-downtime-exceeds-churn-end',
     'churn/churn.ts',
-    'Math.min(churn.until, at + sampleWholeDuration(churn.downtime, crashRandom))',
-    'at + sampleWholeDuration(churn.downtime, crashRandom)',
+    'Math.min(churn.until, at + sampleDurationMs(churn.downtime, crashRandom))',
+    'at + sampleDurationMs(churn.downtime, crashRandom)',
   ],
   ['mobility-drops-fixed-links', 'plan-scenario.ts', '[...topology, ...moved.links]', 'moved.links'],
   [

@@ -9,7 +9,7 @@ export const TESTBED = [
   [
     'flag-in-comment-is-detected',
     'external/build/recipes/course-programs.ts',
-    "text.replace(STRINGS_AND_COMMENTS, '$1')",
+    "text.replace(STRING_OR_COMMENT_PATTERN, '$1')",
     'text',
   ],
   [

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
-import { isDescribed, ShiVizLog } from '../../src/testbed/recording/capture/shiviz-log.js';
+import { isShiVizEventKind, ShiVizLog } from '../../src/testbed/recording/capture/shiviz-log.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { runScenarioOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
@@ -76,7 +76,7 @@ class Causality {
     this.add(to, this.inFlight.get(`${from} ${to} ${at}`)?.shift());
   }
 
-  readonly wants = isDescribed;
+  readonly wants = isShiVizEventKind;
 
   onEvent(_at: number, node: number): void {
     this.add(node);

@@ -11,11 +11,11 @@ import {
 } from '../../src/web/network/command-results.js';
 import {
   findFaults,
-  findHalves,
-  readQuality,
+  readLinkQuality,
   runCommand,
   runNodeCommand,
-  setQuality,
+  setLinkQuality,
+  splitNodesInHalf,
 } from '../../src/web/network/commands.js';
 import { findHighlights } from '../../src/web/network/missing-reasons.js';
 import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
@@ -113,8 +113,8 @@ describe('command result descriptions', () => {
 const LINKS = ['A-B', 'B-C', 'C-D'];
 const between = { senders: { names: ['A'] }, receivers: { names: ['B'] } };
 
-describe('readQuality and findFaults', () => {
-  test('readQuality returns the packet loss and delay configured for one specific link, regardless of the order of its endpoints', () => {
+describe('readLinkQuality and findFaults', () => {
+  test('readLinkQuality returns the packet loss and delay configured for one specific link, regardless of the order of its endpoints', () => {
     const network = buildModel({
       links: LINKS,
       faults: [
@@ -127,9 +127,9 @@ describe('readQuality and findFaults', () => {
         { kind: { case: 'loss', value: 0.9 }, selection: { ...between, oneWay: true } },
       ],
     });
-    expect(readQuality(network, ['B', 'A'])).toEqual({ loss: 0.3, delay: 5 });
-    expect(readQuality(network, ['B', 'C'])).toEqual({ loss: 0, delay: 0 });
-    expect(readQuality(network, undefined)).toEqual({ loss: 0.7, delay: 0 });
+    expect(readLinkQuality(network, ['B', 'A'])).toEqual({ loss: 0.3, delay: 5 });
+    expect(readLinkQuality(network, ['B', 'C'])).toEqual({ loss: 0, delay: 0 });
+    expect(readLinkQuality(network, undefined)).toEqual({ loss: 0.7, delay: 0 });
   });
 
   test('findFaults ignores healed faults', () => {
@@ -149,24 +149,24 @@ test('findHighlights returns the nodes that are missing rumors and the links tha
   });
 });
 
-describe('findHalves', () => {
-  test('findHalves splits a line topology into two connected halves', () => {
-    expect(findHalves(buildModel({ links: LINKS }))).toEqual([
+describe('splitNodesInHalf', () => {
+  test('splitNodesInHalf splits a line topology into two connected halves', () => {
+    expect(splitNodesInHalf(buildModel({ links: LINKS }))).toEqual([
       [0, 1],
       [2, 3],
     ]);
   });
 
-  test('findHalves excludes removed nodes', () => {
+  test('splitNodesInHalf excludes removed nodes', () => {
     const network = buildModel({ links: ['B-C', 'C-D', 'D-E'], states: { A: 'removed' } });
-    expect(findHalves(network)).toEqual([
+    expect(splitNodesInHalf(network)).toEqual([
       [1, 2],
       [3, 4],
     ]);
   });
 
-  test('findHalves includes nodes that have no links', () => {
-    const sides = findHalves(buildModel({ links: ['A-B'], states: { C: 'up', D: 'up' } }));
+  test('splitNodesInHalf includes nodes that have no links', () => {
+    const sides = splitNodesInHalf(buildModel({ links: ['A-B'], states: { C: 'up', D: 'up' } }));
     expect(new Set(sides.flat())).toEqual(new Set([0, 1, 2, 3]));
   });
 });
@@ -193,10 +193,10 @@ describe('network commands', () => {
     expect(calls).toEqual([['crashNodes', { network: 'net', nodes: { names: ['A', 'B'] } }]]);
   });
 
-  test("setQuality replaces a link's previous packet loss fault", async () => {
+  test("setLinkQuality replaces a link's previous packet loss fault", async () => {
     const loss = { kind: { case: 'loss' as const, value: 0.3 }, selection: between };
     const { session, calls } = fakeSession(buildModel({ links: LINKS, faults: [loss, cutBetween('A', 'B')] }));
-    await setQuality(session, ['A', 'B'], { loss: 0.5, delay: 0 });
+    await setLinkQuality(session, ['A', 'B'], { loss: 0.5, delay: 0 });
     const added = { kind: { case: 'loss', value: 0.5 }, selection: between };
     expect(calls).toEqual([
       ['addFaults', { network: 'net', faults: [added] }],

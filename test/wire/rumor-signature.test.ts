@@ -12,7 +12,7 @@ import {
   readRumorSignature,
   signatureBytes,
   signedBytes,
-  writeLinkedRumor,
+  writeHashChainedRumor,
   writeSignedRumor,
 } from '../../src/wire/rumor-signatures.js';
 import { fromHex } from './support/hex.js';
@@ -48,7 +48,7 @@ describe('signed rumor test vectors', () => {
     expect(readRumorSignature(announced)).toBeUndefined();
     expect(nextHashBytes(announced.raw)).toEqual(new Uint8Array(32));
     expect(nextHashBytes(first.raw)).toBeUndefined();
-    expect(toHex(writeLinkedRumor(rumor('A', 4, 'and more')))).toBe(toHex(announced.raw));
+    expect(toHex(writeHashChainedRumor(rumor('A', 4, 'and more')))).toBe(toHex(announced.raw));
   });
 
   test('writeSignedRumor reproduces the bytes of the test vector', () => {

@@ -10,7 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { decodePercent } from '../call-context.js';
+import { decodePercentEncoding } from '../call-context.js';
 import { getSubjectField } from '../tls/certificate-directory.js';
 import { getRequiredScope } from './method-scopes.js';
 import { type AccessScope, includesScope, isScope, missingScopeError, SCOPE_METADATA_KEY } from './scope.js';
@@ -210,7 +210,7 @@ export function handleTokenLogin({ url = '', socket }: IncomingMessage, response
 function readCookie(cookies: string, socket: Socket): string | undefined {
   const prefix = `${cookieName(socket)}=`;
   const cookie = cookies.split(/; */).find((each) => each.startsWith(prefix));
-  return cookie === undefined ? undefined : decodePercent(cookie.slice(prefix.length));
+  return cookie === undefined ? undefined : decodePercentEncoding(cookie.slice(prefix.length));
 }
 
 /** Returns the name of the token cookie. The name includes the port because all ports of a host share cookies. */

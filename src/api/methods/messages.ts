@@ -17,8 +17,8 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import {
   awaitChange,
-  awaitSavedForReaders,
-  awaitVector,
+  awaitMessagesSaved,
+  awaitVersionVector,
   type Waiter,
   type WaitOptions,
 } from '../../node/control/change-notifier.js';
@@ -50,7 +50,7 @@ const MAX_SCANNED_ENTRIES = 65_536;
 export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
   // Wait for pending writes. A client that was just notified of a new message expects to find that message in the list.
-  await awaitSavedForReaders(control);
+  await awaitMessagesSaved(control);
   let page = readPage(context, request);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
@@ -257,7 +257,7 @@ function readNextResponse(
 export const awaitRumors: NodeHandler<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
   checkVector(request.versionVector);
   const vector = request.versionVector.map(({ origin, lastId }) => [origin, lastId + 1] as const);
-  await awaitVector(context.control, context.notifier, vector, toWaitOptions(request, call));
+  await awaitVersionVector(context.control, context.notifier, vector, toWaitOptions(request, call));
   return {
     versionVector: context.control.query((node) =>
       vector.map(([origin]) => toVersionVectorEntry({ identifier: origin, nextId: node.nextId(origin) })),

@@ -58,7 +58,12 @@ export async function renewServerCertificate(
   const names = [...new Set([...listLocalHosts(), ...hosts, ...known])];
   directory.replace(
     'server.pem',
-    await createServerCertificate(loadAuthority(directory), ensureKey(directory, 'server-key.pem'), names, { days }),
+    await createServerCertificate(
+      loadCertificateAuthority(directory),
+      ensurePrivateKey(directory, 'server-key.pem'),
+      names,
+      { days },
+    ),
   );
 }
 
@@ -66,7 +71,7 @@ export async function renewServerCertificate(
  * Loads the CA certificate and key of a directory. Throws INVALID_SETTING if the key is missing or does not match the
  * certificate, because no client would trust the resulting signatures.
  */
-export function loadAuthority(directory: CertificateDirectory): CertificateAuthority {
+export function loadCertificateAuthority(directory: CertificateDirectory): CertificateAuthority {
   if (!directory.has('ca-key.pem'))
     throw invalidSetting(
       `cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's -tls directory`,
@@ -78,7 +83,7 @@ export function loadAuthority(directory: CertificateDirectory): CertificateAutho
 }
 
 /** Returns the private key in a file, after generating a P-256 key if the file does not exist. */
-export function ensureKey(directory: CertificateDirectory, file: CertificateFile): string {
+export function ensurePrivateKey(directory: CertificateDirectory, file: CertificateFile): string {
   if (!directory.has(file)) {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     directory.create(file, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString());
@@ -95,7 +100,7 @@ async function createAuthority(directory: CertificateDirectory): Promise<void> {
   const { createCaCertificate } = await import('./sign-certificate.js');
   directory.create(
     'ca.pem',
-    await createCaCertificate(ensureKey(directory, 'ca-key.pem'), `Peerster at ${hostname()}`, {
+    await createCaCertificate(ensurePrivateKey(directory, 'ca-key.pem'), `Peerster at ${hostname()}`, {
       days: VALIDITY_DAYS.authority,
     }),
   );
@@ -106,7 +111,11 @@ async function createClient(directory: CertificateDirectory): Promise<void> {
   const identity = { name: 'client', scope: 'admin', days: VALIDITY_DAYS.client } as const;
   directory.replace(
     'client.pem',
-    await createClientCertificate(loadAuthority(directory), ensureKey(directory, 'client-key.pem'), identity),
+    await createClientCertificate(
+      loadCertificateAuthority(directory),
+      ensurePrivateKey(directory, 'client-key.pem'),
+      identity,
+    ),
   );
 }
 
@@ -183,11 +192,11 @@ export async function createClientDirectory(
   client: CertificateDirectory,
   identity: ClientIdentity,
 ): Promise<X509Certificate> {
-  const authority = loadAuthority(server);
+  const authority = loadCertificateAuthority(server);
   checkOwner(server, client, identity.name);
   const { createClientCertificate } = await import('./sign-certificate.js');
   ensureDirectory(client.path, 0o700);
-  const certificate = await createClientCertificate(authority, ensureKey(client, 'client-key.pem'), identity);
+  const certificate = await createClientCertificate(authority, ensurePrivateKey(client, 'client-key.pem'), identity);
   client.replace('client.pem', certificate);
   client.create('ca.pem', server.read('ca.pem'));
   return new X509Certificate(certificate);

@@ -2,7 +2,7 @@
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { tryFastPath } from '../help.js';
+import { tryPrintHelpOrVersion } from '../help.js';
 import { systemIo } from '../io.js';
 import { loadBundle } from './bundle.js';
 import { installStackTraceMapping } from './stack-traces.js';
@@ -22,7 +22,7 @@ process.on('uncaughtException', (error: unknown) => {
 
 const io = systemIo();
 const argv = process.argv.slice(2);
-const status = tryFastPath(argv, {
+const status = tryPrintHelpOrVersion(argv, {
   out: createDirectWriter(1, (text) => io.out(text)),
   err: createDirectWriter(2, (text) => io.err(text)),
 });

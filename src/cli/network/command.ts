@@ -27,7 +27,7 @@ import type { RunFlags } from './read-network-file.js';
 import type { RenderFlags } from './render.js';
 import type { ServeFlags } from './serve.js';
 import type { ShrinkFlags } from './shrink.js';
-import { sweepParser, sweepWorkerParser } from './sweep/parser.js';
+import { createSweepParser, createSweepWorkerParser } from './sweep/parser.js';
 import type { UpFlags } from './up.js';
 
 const networkSubcommands = commanderCommand((io) => {
@@ -39,14 +39,14 @@ const networkSubcommands = commanderCommand((io) => {
     .addCommand(upParser(io))
     .addCommand(serveParser(io))
     .commandsGroup('Network file commands:')
-    .addCommand(runParser(io))
-    .addCommand(checkParser(io))
+    .addCommand(createRunParser(io))
+    .addCommand(createCheckParser(io))
     .addCommand(diffParser(io))
-    .addCommand(sweepParser(io))
+    .addCommand(createSweepParser(io))
     .addCommand(shrinkParser(io))
     .addCommand(renderParser(io));
   for (const each of networkClientParsers(io)) parser.addCommand(each);
-  return parser.addCommand(sweepWorkerParser(), { hidden: true });
+  return parser.addCommand(createSweepWorkerParser(), { hidden: true });
 });
 
 /** The `peerster network` command. */
@@ -269,7 +269,7 @@ function diffParser(io: Io): Parser {
     .option('--json <file>', 'write the full comparison to this file as JSON; - for standard output')
     .addHelpText('after', DIFF_EXAMPLES)
     .action(async (file: string, other: string | undefined, flags: DiffFlags) =>
-      (await import('./diff.js')).diffFiles(file, other, flags, io),
+      (await import('./diff.js')).diffNetworkFiles(file, other, flags, io),
     );
 }
 
@@ -333,7 +333,9 @@ function shrinkParser(io: Io): Parser {
     );
   return addProgramOptions(parser)
     .addHelpText('after', SHRINK_EXAMPLES)
-    .action(async (file: string, flags: ShrinkFlags) => (await import('./shrink.js')).shrinkFile(file, flags, io));
+    .action(async (file: string, flags: ShrinkFlags) =>
+      (await import('./shrink.js')).shrinkNetworkFile(file, flags, io),
+    );
 }
 
 const RENDER_EXAMPLES = `
@@ -374,7 +376,7 @@ function renderParser(io: Io): Parser {
     .option('--insecure', 'expose the node APIs without TLS or authentication (for test environments only)')
     .addHelpText('after', RENDER_EXAMPLES)
     .action(async (platform: Platform, file: string, flags: RenderFlags) =>
-      (await import('./render.js')).renderFile(platform, file, flags, io),
+      (await import('./render.js')).renderNetworkFile(platform, file, flags, io),
     );
 }
 
@@ -407,7 +409,7 @@ Exit status:
      datagrams, or an assertion could not be evaluated`;
 
 /** Creates the parser for `peerster network run`. */
-export function runParser(io: Io): Parser {
+export function createRunParser(io: Io): Parser {
   const parser = new Parser('run')
     .summary('run a network file and check its assertions')
     .description(
@@ -459,7 +461,9 @@ export function runParser(io: Io): Parser {
       ).helpGroup(EXTERNAL_NODE_OPTIONS),
     )
     .addHelpText('after', RUN_EXAMPLES)
-    .action(async (file: string, flags: RunFlags) => (await import('./run/run-file.js')).runFile(file, flags, io));
+    .action(async (file: string, flags: RunFlags) =>
+      (await import('./run/run-file.js')).runNetworkFile(file, flags, io),
+    );
 }
 
 /** Splits the value of --compare. The strategy names are validated later, when the strategies are loaded. */
@@ -470,11 +474,11 @@ function parseStrategies(text: string): readonly string[] {
 }
 
 /** Creates the parser for `peerster network check`. */
-export function checkParser(io: Io): Parser {
+export function createCheckParser(io: Io): Parser {
   return new Parser('check')
     .summary('validate a network file')
     .description('Validates a network file and reports every error with its line number. Does not start any nodes.')
     .argument('<file>', 'network file, or - for standard input')
     .addHelpText('after', '\nExit status: 0 if the file is valid, 2 if it is invalid.')
-    .action(async (file: string) => (await import('./run/run-file.js')).checkFile(file, io));
+    .action(async (file: string) => (await import('./run/run-file.js')).checkNetworkFile(file, io));
 }

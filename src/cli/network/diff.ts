@@ -48,7 +48,12 @@ const RUNS_DIFFER_STATUS = 1;
  * @throws ExitError if the runs differ.
  * @throws UsageError if the runs cannot be compared.
  */
-export async function diffFiles(file: string, other: string | undefined, flags: DiffFlags, io: Io): Promise<void> {
+export async function diffNetworkFiles(
+  file: string,
+  other: string | undefined,
+  flags: DiffFlags,
+  io: Io,
+): Promise<void> {
   io.preserveExitStatus();
   if (other === undefined && JSON.stringify(selectRunFlags(flags, 0)) === JSON.stringify(selectRunFlags(flags, 1)))
     throw new UsageError(

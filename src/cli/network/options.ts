@@ -8,7 +8,7 @@ import {
   formatOptions,
   quoteShellWord,
   splitShellWords,
-  withCourseCommands,
+  withDefaultCourseCommands,
 } from '../../testbed/scenario/programs/commands.js';
 import {
   DEFAULT_PROGRAM,
@@ -195,7 +195,7 @@ export function resolveProgramAssignments(
 
 function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProgram {
   const { directory, build, node = program.node, client, inPlace, readyPattern, interface: connection } = flags;
-  const commands = withCourseCommands({
+  const commands = withDefaultCourseCommands({
     directory: directory === undefined ? program.directory : resolve(directory),
     build: build === undefined ? program.build : [build],
     node: node === '' ? undefined : node,

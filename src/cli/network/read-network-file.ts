@@ -10,7 +10,7 @@ import { checkStrategyName, isStrategyName } from '../../core/dissemination/buil
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
-import { type AttachedNode, mapCredentials } from '../../testbed/scenario/attached-node.js';
+import { type AttachedNode, mapCredentialPaths } from '../../testbed/scenario/attached-node.js';
 import { hasBuiltInNodes, nodeCountProblem } from '../../testbed/scenario/checks/scenario.js';
 import { decodeText } from '../../testbed/scenario/decode-text.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
@@ -18,7 +18,7 @@ import { defaultEngineFor } from '../../testbed/scenario/programs/external-progr
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import {
-  checkSettingsApply,
+  checkSettingsAffectStrategy,
   checkSettingsWithoutStrategy,
   mapStrategies,
   strategiesOf,
@@ -31,7 +31,7 @@ import {
 } from '../../testbed/scenario/strategy-reference.js';
 import {
   type FileOverride,
-  findPath,
+  findOverrideKeyPath,
   formatOverride,
   parseAssignment,
   parseNetworkFileWithOverrides,
@@ -101,7 +101,7 @@ export function mapScenarioPaths(scenario: Scenario, toPath: (path: string) => s
       const { directory } = program;
       return { nodes, program: { ...program, directory: directory === undefined ? undefined : toPath(directory) } };
     }),
-    attached: mapCredentials(attached, toPath),
+    attached: mapCredentialPaths(attached, toPath),
   };
 }
 
@@ -206,7 +206,7 @@ function parseOverrides(texts: readonly string[] = []): ParsedOverrides {
   const settings: Record<string, number> = {};
   const overrides: FileOverride[] = [];
   for (const { name, value } of texts.map(parseOverride)) {
-    const path = findPath(name).join('.');
+    const path = findOverrideKeyPath(name).join('.');
     const setting = SETTING_NAMES.find((each) => path === `settings.${each}`);
     if (setting === undefined) overrides.push({ name, value });
     else settings[setting] = withUsageErrors(() => parseSetting(setting, value));
@@ -285,9 +285,9 @@ export async function loadVariants(
   const variants: ScenarioVariants = [first, ...others];
   if (new Set(variants.map((variant) => variant.scenario.strategy)).size < variants.length)
     throw new UsageError('--compare lists the same strategy more than once');
-  for (const variant of variants) await checkVariant(variant.scenario);
+  for (const variant of variants) await checkScenarioVariant(variant.scenario);
   if (!variants.some((variant) => strategiesOf(variant.scenario).some(isStrategyName)))
-    withUsageErrors(() => checkSettingsApply(parseOverrides(flags.set).settings, relative('.', first.title)));
+    withUsageErrors(() => checkSettingsAffectStrategy(parseOverrides(flags.set).settings, relative('.', first.title)));
   return variants;
 }
 
@@ -318,7 +318,7 @@ function chosenStrategies({ compare, strategy }: StrategyFlags, scenario: Scenar
 }
 
 /** Throws UsageError if a strategy cannot be loaded, or if a setting is invalid or would have no effect. */
-export async function checkVariant(scenario: Scenario): Promise<void> {
+export async function checkScenarioVariant(scenario: Scenario): Promise<void> {
   try {
     for (const strategy of strategiesOf(scenario)) await findStrategy(strategy);
     settings(scenario.settings);
@@ -433,7 +433,7 @@ export function formatRunCommand(
  */
 export function readNodeList(file: string): readonly AttachedNode[] {
   try {
-    return mapCredentials(parseNodeList(readFileSync(file, 'utf8')), (path) => resolve(dirname(file), path));
+    return mapCredentialPaths(parseNodeList(readFileSync(file, 'utf8')), (path) => resolve(dirname(file), path));
   } catch (error) {
     if (error instanceof YamlFileError) throw new UsageError(`${file}: ${error.message}`);
     const { code, message } = error as NodeJS.ErrnoException;

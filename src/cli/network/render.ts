@@ -47,7 +47,7 @@ const DEFAULT_FIRST_PORT = 20_001;
  * Renders a network file to standard output or to --output-dir. Throws UsageError if the file or the options are
  * invalid.
  */
-export async function renderFile(platform: Platform, file: string, flags: RenderFlags, io: Io): Promise<void> {
+export async function renderNetworkFile(platform: Platform, file: string, flags: RenderFlags, io: Io): Promise<void> {
   checkAccess(platform, flags);
   const source = await readNetworkText(file, io);
   const scenario = await loadScenario(source, { set: flags.set }, io);

@@ -34,7 +34,7 @@ import {
  *
  * @throws Error if the run does not fail.
  */
-export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
+export async function shrinkNetworkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
   const timeoutMs = parseDurationMs(flags.timeout, '--timeout');
   const scenario = await readScenario(file, flags, io);
   const to = flags.output ?? requireUnusedPath(`${toFileName(scenario.name)}-minimal.yaml`);

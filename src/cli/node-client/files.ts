@@ -18,7 +18,7 @@ import { commanderCommand } from '../commander-command.js';
 import { parseInteger } from '../go-flags.js';
 import { type Io, openStandardInput, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
-import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
+import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 const LIST_EXAMPLES = ['peerster files', 'peerster files --json | jq -r .metahash'];
 
@@ -30,7 +30,7 @@ export const filesCommand = commanderCommand((io) =>
 );
 
 async function listFiles({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
-  const files = await withNode(to, (node) => node.files());
+  const files = await withNodeConnection(to, (node) => node.files());
   if (json) io.out(files.map((file) => formatJsonMessage(NodeFile, file)).join(''));
   else
     await printList(
@@ -75,7 +75,7 @@ export const shareCommand = commanderCommand((io) =>
 
 async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void> {
   const size = flags.shared || file === '-' ? 0 : await getFileSize(file);
-  const shared = await withNode(flags, (node) => {
+  const shared = await withNodeConnection(flags, (node) => {
     if (flags.shared) return node.sharePath(file);
     const bytes =
       file === '-' ? openStandardInput(io, 'the file') : createReadStream(file, { highWaterMark: READ_BUFFER_BYTES });
@@ -149,7 +149,7 @@ function append(name: string, names: readonly string[] | undefined): readonly st
 
 async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Promise<void> {
   if (!/^[0-9a-f]{64}$/i.test(metahash)) throw new UsageError(`invalid metahash "${metahash}": must be 64 hex digits`);
-  await withNode(flags, async (node) => {
+  await withNodeConnection(flags, async (node) => {
     if (flags.cancel) return node.cancelDownload(metahash);
     const file = await download(node, metahash, flags, io);
     if (flags.output !== undefined) await copyTo(flags.output, node.readFile(metahash), io);
@@ -220,7 +220,7 @@ export const searchCommand = commanderCommand((io) =>
 async function search(keywords: string[], { json, budget = '0', ...to }: SearchFlags, io: Io): Promise<void> {
   const nodes = parseInteger('--budget', budget, 0, Number.MAX_SAFE_INTEGER);
   const signal = io.stopSignal();
-  await withNode(to, async (node) => {
+  await withNodeConnection(to, async (node) => {
     const found = node.search(keywords, { budget: nodes, signal });
     for await (const match of found) io.out(json ? formatJsonMessage(SearchMatch, match) : formatMatch(match));
     if (found.ended !== undefined) io.err(`peerster search: ${formatEnd(found.ended)}\n`);

@@ -20,7 +20,7 @@ import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { ErrorWithHint, type Io, readArgument, UsageError } from '../io.js';
 import { formatJsonMessage, printList } from '../output/format-values.js';
-import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
+import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 const LIST_EXAMPLES = [
   'peerster messages',
@@ -41,7 +41,7 @@ export const messagesCommand = commanderCommand((io) =>
 /** Prints the messages that match the filter options, as a table or as JSON Lines. */
 async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Promise<void> {
   const filter = readFilter(flags);
-  await withNode(flags, async (node) => {
+  await withNodeConnection(flags, async (node) => {
     const all: NodeMessage[] = [];
     for await (const message of node.messages(filter)) {
       if (flags.json) io.out(formatMessageJson(message));
@@ -161,7 +161,7 @@ async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<
   const text = await readArgument(argument, io, 'the message');
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
   const sent = (node: Node) => node.send(text, { to: flags.to, requestId, minReplicas: flags.minReplicas });
-  const response = await withNode(flags, (node) =>
+  const response = await withNodeConnection(flags, (node) =>
     sent(node).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
   );
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, response));
@@ -222,7 +222,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
   const filter = readFilter(flags);
   const signal = io.stopSignal();
   let isDisconnected = false;
-  await withNode(flags, async (node) => {
+  await withNodeConnection(flags, async (node) => {
     const messages = node.watch({
       from: flags.fromBeginning ? 'beginning' : 'now',
       resumeToken: flags.resumeToken,
@@ -267,18 +267,18 @@ export const peersCommand = commanderCommand((io) =>
 const NO_PEERS_HINT = 'no peers yet; add one with "peerster peers add HOST:PORT"';
 
 async function listPeers({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
-  const peers = await withNode(to, (node) => node.peers());
+  const peers = await withNodeConnection(to, (node) => node.peers());
   if (json) io.out(peers.map((peer) => formatJsonMessage(Peer, peer)).join(''));
   else await printList(['ADDRESS', 'SOURCE', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS_HINT, io);
 }
 
 async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
-  const added = await withNode(to, (node) => node.addPeer(peer));
+  const added = await withNodeConnection(to, (node) => node.addPeer(peer));
   io.out(json ? formatJsonMessage(Peer, added) : `added ${added.address}\n`);
 }
 
 async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
-  await withNode(to, (node) => node.removePeer(peer));
+  await withNodeConnection(to, (node) => node.removePeer(peer));
   if (!json) io.out(`removed ${peer}\n`);
 }
 
@@ -305,7 +305,7 @@ export const routesCommand = commanderCommand((io) =>
 );
 
 async function listRoutes({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
-  const routes = await withNode(to, (node) => node.routes());
+  const routes = await withNodeConnection(to, (node) => node.routes());
   const rows = routes.map(({ destination, nextHop, rumorId }) => [
     destination,
     nextHop,

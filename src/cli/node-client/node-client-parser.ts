@@ -44,7 +44,7 @@ export const JSON_OPTION = ['--json', 'print JSON, one value per line'] as const
  *
  * @throws Error with a one-line description if the connection or the call fails.
  */
-export async function withNode<T>(flags: ConnectionFlags, call: (node: Node) => Promise<T>): Promise<T> {
+export async function withNodeConnection<T>(flags: ConnectionFlags, call: (node: Node) => Promise<T>): Promise<T> {
   let node: Node | undefined;
   try {
     node = Node.connect(flags.address, { ...flags, ...(await readCredentials(flags)) });

@@ -14,7 +14,7 @@ import {
 import { commanderCommand } from '../commander-command.js';
 import { formatMinutes } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
-import { type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
+import { type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
 /** Maximum number of version vector entries in the text output. The JSON output has all entries. */
 const MAX_SHOWN_ORIGINS = 20;
@@ -30,7 +30,7 @@ export const statusCommand = commanderCommand((io) =>
   nodeClientParser('status', "Shows a node's configuration, state and traffic counters.", EXAMPLES)
     .option('--json', 'print the status as one JSON object')
     .action(async (flags: NodeClientFlags) => {
-      const status = await withNode(flags, fetchStatus);
+      const status = await withNodeConnection(flags, fetchStatus);
       io.out(flags.json ? formatJson(status) : formatText(status));
     }),
 );

@@ -12,9 +12,9 @@ import { isStrategyName } from '../../core/dissemination/built-in-strategies.js'
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { describeUnusedSetting, findUnusedSettings } from '../../core/protocol/settings.js';
-import { createEventLogger, loggedKinds } from '../../node/logging/event-logger.js';
+import { createEventLogger, loggedEventKinds } from '../../node/logging/event-logger.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
-import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
+import { LineFormatter, PRINTED_EVENT_KINDS } from '../../node/logging/line-formatter.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
 import { Logger } from '../../node/logging/logger.js';
@@ -26,14 +26,14 @@ import type { AttachableServer } from '../../testbed/engines/attached/node/attac
 import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
-import { type FlagValues, goCommand } from '../go-flags.js';
+import { commandWithGoFlags, type FlagValues } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
 import { findWebUiFile } from '../web-files.js';
 import {
   NODE_FLAG_GROUPS,
-  NODE_NOTES,
+  NODE_HELP_FOOTER,
   NODE_USAGE,
   type NodeArguments,
   type NodeOutputFormat,
@@ -41,10 +41,10 @@ import {
 } from './flags.js';
 
 /** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
-export const nodeCommand = goCommand({
+export const nodeCommand = commandWithGoFlags({
   usage: NODE_USAGE,
   flagGroups: NODE_FLAG_GROUPS,
-  notes: NODE_NOTES,
+  notes: NODE_HELP_FOOTER,
   showsVariables: true,
   run,
 });
@@ -151,7 +151,7 @@ class NodeRunner {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.
       failed.throwIfAborted();
       writeEvents(node, options.output, outputs.lineWriter);
-      node.onEvent(loggedKinds(outputs.logger), createEventLogger(outputs.logger));
+      node.onEvent(loggedEventKinds(outputs.logger), createEventLogger(outputs.logger));
       if (options.metrics !== undefined) {
         // Imported on demand because the module is large.
         const { serveNodeMetrics } = await import('../../api/metrics/serve-node-metrics.js');
@@ -327,11 +327,11 @@ function writeEvents(node: UdpNode, output: NodeOutputFormat, writer: LineWriter
   if (output === 'none') return;
   if (output === 'text') {
     const formatter = new LineFormatter(() => node.query((core) => core.neighbors));
-    node.onEvent(PRINTED_KINDS, (event) => writer.write(formatter.format(event)));
+    node.onEvent(PRINTED_EVENT_KINDS, (event) => writer.write(formatter.format(event)));
     return;
   }
   const { name } = node.info;
-  node.onEvent(PRINTED_KINDS, (event) =>
+  node.onEvent(PRINTED_EVENT_KINDS, (event) =>
     writer.write(`${formatJsonLine({ node: name, level: 'info', message: event.kind }, toEventDetails(event))}\n`),
   );
 }

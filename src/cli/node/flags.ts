@@ -230,7 +230,7 @@ standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, â€
 and logs to standard error.
 `;
 
-export const NODE_NOTES = `Examples:
+export const NODE_HELP_FOOTER = `Examples:
   peerster node -name=alice -UIPort=10000 -gossipAddr=127.0.0.1:5000
   peerster node -name bob -UIPort 10001 -gossipAddr 127.0.0.1:5001 \\
     -peers 127.0.0.1:5000,127.0.0.1:5002

@@ -23,7 +23,7 @@ import {
 } from '../../node/storage/log/read-log.js';
 import type { StoredMessage } from '../../node/storage/log/records.js';
 import { listSegments, segmentName } from '../../node/storage/log/segment.js';
-import { openLocked } from '../../node/storage/open-locked.js';
+import { openAndLockFile } from '../../node/storage/open-locked.js';
 import { commanderCommand } from '../commander-command.js';
 import type { Io } from '../io.js';
 import { formatMessageJson } from '../node-client/messages.js';
@@ -206,7 +206,7 @@ async function compact(
 
 /** Runs `action` while holding the lock on a data directory. Throws if a running node holds the lock. */
 async function withDirectoryLock(directory: string, action: () => Promise<void>): Promise<void> {
-  const lock = await openLocked(join(directory, 'chunks'));
+  const lock = await openAndLockFile(join(directory, 'chunks'));
   if (lock === undefined) throw new Error(`${directory} is in use by a running node; stop the node first`);
   try {
     await action();

@@ -11,7 +11,7 @@ import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
-import { fullStatusFor, MAX_CHEAP_STATUS_BYTES, type NodeParts, statusBudgetFor } from './dissemination.js';
+import { fullStatusFor, MAX_CHEAP_STATUS_BYTES, maxStatusBytesFor, type NodeComponents } from './dissemination.js';
 import type { PeerSessions } from './session.js';
 
 /** Collects the pending acknowledgments of one node and sends them when they are due. */
@@ -27,7 +27,7 @@ export class Acknowledgments implements Timer {
   private acknowledgedAt: Map<Peer, number> | undefined = undefined;
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly sessions: PeerSessions,
   ) {}
 
@@ -120,7 +120,7 @@ export class Acknowledgments implements Timer {
    * second case, this node keeps rejecting the peer's rumors because its origin table is full.
    */
   private mayAcknowledge({ peer, rejectedCount, rumorCount, hasNewRumor }: PendingAck, now: number): boolean {
-    const bytes = statusBudgetFor(this.parts, peer);
+    const bytes = maxStatusBytesFor(this.parts, peer);
     if (rejectedCount < rumorCount && this.parts.vector.fits(Math.min(MAX_CHEAP_STATUS_BYTES, bytes))) return true;
     const isUnproductive = rejectedCount === rumorCount || !this.parts.vector.fits(bytes);
     const minInterval = hasNewRumor

@@ -18,8 +18,8 @@ import {
 } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { indexAfter } from '../rumors/version-vector.js';
-import { type Dissemination, fullStatusFor, type NodeParts } from './dissemination.js';
+import { indexOfOriginAfter } from '../rumors/version-vector.js';
+import { type Dissemination, fullStatusFor, type NodeComponents } from './dissemination.js';
 
 /**
  * The periodic timer that sends this node's version vector to a random peer.
@@ -38,7 +38,7 @@ export class AntiEntropy implements Timer {
   private lastPeer: Peer | undefined = undefined;
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly node: AntiEntropyHost,
   ) {
     const { context, settings } = parts;
@@ -119,7 +119,7 @@ export class Reconciliation {
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 
-  constructor(private readonly parts: NodeParts) {
+  constructor(private readonly parts: NodeComponents) {
     this.fingerprinter = new VectorFingerprinter(parts.rumors);
   }
 
@@ -291,8 +291,8 @@ export class VectorFingerprinter {
   /** Returns the index range of the origins for which `after < name <= upTo`. */
   find(after: string, upTo: string | undefined): IndexRange {
     const { sorted } = this.source;
-    const from = indexAfter(sorted, after);
-    return { from, to: upTo === undefined ? sorted.length : Math.max(from, indexAfter(sorted, upTo)) };
+    const from = indexOfOriginAfter(sorted, after);
+    return { from, to: upTo === undefined ? sorted.length : Math.max(from, indexOfOriginAfter(sorted, upTo)) };
   }
 
   fingerprint({ from, to }: IndexRange, salt: number): number {

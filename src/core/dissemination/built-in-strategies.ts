@@ -4,7 +4,7 @@
 import { invalidRequest } from '../protocol/errors.js';
 import { Capability } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
-import type { Dissemination, NodeParts } from './dissemination.js';
+import type { Dissemination, NodeComponents } from './dissemination.js';
 import { Mongering } from './mongering.js';
 import type { MetricRecorder } from './strategy-context.js';
 import { Tree } from './tree.js';
@@ -34,7 +34,7 @@ export interface DisseminationFactory {
    */
   readonly isSimple?: boolean;
   /** Creates the strategy for one node. `record` is called with each metric value that a custom strategy reports. */
-  readonly create: (parts: NodeParts, record?: MetricRecorder) => Dissemination;
+  readonly create: (parts: NodeComponents, record?: MetricRecorder) => Dissemination;
 }
 
 /** The built-in dissemination strategies, keyed by the names that users select. */

@@ -9,7 +9,7 @@ import { invalidRequest, type PeersterError } from '../protocol/errors.js';
 import { type Rumor, type Status, type StrategyMessage, strategyCapabilityBits } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
-import type { Dissemination, NodeParts } from './dissemination.js';
+import type { Dissemination, NodeComponents } from './dissemination.js';
 import type { StatusPolicy } from './replicator.js';
 import { Replicator } from './replicator.js';
 import type { Strategy, StrategyFactory, StrategyParameters } from './strategy.js';
@@ -31,7 +31,7 @@ class CustomStrategy extends Replicator implements Dissemination {
   private strategy: Strategy = {};
 
   constructor(
-    parts: NodeParts,
+    parts: NodeComponents,
     private readonly options: CustomStrategyOptions,
     record?: MetricRecorder,
   ) {
@@ -124,7 +124,7 @@ export function customStrategyFactory(options: CustomStrategyOptions): Dissemina
  * Returns a factory for a custom strategy that is passed as a function. Exceptions from the strategy propagate to the
  * caller of the node. Two functions with the same source text count as the same strategy.
  */
-export function factoryFromFunction(create: StrategyFactory): DisseminationFactory {
+export function strategyFactoryFromFunction(create: StrategyFactory): DisseminationFactory {
   const createChecked: StrategyFactory = (node) => checkStrategy(create(node), 'strategy');
   return customStrategyFactory({
     create: createChecked,

@@ -1,7 +1,7 @@
 // The interface between a node and its dissemination strategy, and helpers that all strategies share.
 //
 // `Node` calls a `Dissemination` for every rumor and Status. The implementations are `Mongering`, `Tree` and
-// `CustomStrategy`. They access the rest of the node through `NodeParts`.
+// `CustomStrategy`. They access the rest of the node through `NodeComponents`.
 
 import { EMPTY } from '../collections.js';
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
@@ -14,7 +14,7 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 import type { LocalVersionVector } from '../rumors/version-vector.js';
 
 /** The components of a node that dissemination strategies and other services depend on. */
-export interface NodeParts {
+export interface NodeComponents {
   readonly context: Context;
   readonly settings: Settings;
   readonly peers: Peers;
@@ -32,8 +32,8 @@ export interface NodeParts {
  * Returns the version vector as a Status that any peer can read. If the vector must be truncated, the origins in
  * `first` take priority.
  */
-export function fullStatusFor(parts: NodeParts, peer: Peer, first: readonly Origin[] = EMPTY): Status {
-  return parts.vector.toSingleStatus(first, statusBudgetFor(parts, peer), parts.peers.dialect(peer) === 'reference');
+export function fullStatusFor(parts: NodeComponents, peer: Peer, first: readonly Origin[] = EMPTY): Status {
+  return parts.vector.toSingleStatus(first, maxStatusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
 }
 
 /**
@@ -41,15 +41,15 @@ export function fullStatusFor(parts: NodeParts, peer: Peer, first: readonly Orig
  * supports extensions replies immediately, and its reply reveals its capabilities. Other implementations ignore the
  * challenge (X11 in docs/reference/protocol.md).
  */
-export function challengeStatusFor(parts: NodeParts, peer: Peer): Status {
-  return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_CHALLENGE };
+export function challengeStatusFor(parts: NodeComponents, peer: Peer): Status {
+  return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_ADDRESS_CHALLENGE };
 }
 
 /**
  * Returns the end (exclusive) of the range of rumor IDs that can be sent to a peer. The range starts at `from`, the
  * first ID of the origin that the peer is missing.
  */
-export function sendableEndFor({ peers }: NodeParts, origin: Origin, from: number, peer: Peer): number {
+export function endOfSendableRange({ peers }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
   return origin.sendableEnd(from, peers.dialect(peer), peers.hasCapability(peer, Capability.signatures));
 }
 
@@ -57,7 +57,7 @@ export function sendableEndFor({ peers }: NodeParts, origin: Origin, from: numbe
  * The challenge value to send when the only purpose is to get a reply. Any nonzero value works, because the response is
  * not checked.
  */
-export const DEFAULT_CHALLENGE = 1;
+export const DEFAULT_ADDRESS_CHALLENGE = 1;
 
 /** Maximum size of a Status that is cheap enough to send in response to every rumor, in bytes. */
 export const MAX_CHEAP_STATUS_BYTES = 4_096;
@@ -66,7 +66,7 @@ export const MAX_CHEAP_STATUS_BYTES = 4_096;
  * Returns how many bytes of version vector entries may be sent to a peer in one Status. Traffic to an unvalidated peer
  * is capped, so the result leaves room for another Status or a short rumor when possible.
  */
-export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): number {
+export function maxStatusBytesFor({ settings, peers }: NodeComponents, peer: Peer): number {
   const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES;
   return Math.min(
     settings.maxStatusBytes,
@@ -83,7 +83,7 @@ export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): num
  * if the origin's name is so long that the probe would cost more than it gains.
  */
 export function probeUnvalidatedPeer(
-  { context, peers, vector }: NodeParts,
+  { context, peers, vector }: NodeComponents,
   peer: Peer,
   rumor: Rumor,
   { want }: Origin,

@@ -15,7 +15,7 @@ import { Capability, type Rumor, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
 import type { LogEntry } from '../rumors/log.js';
-import { type Dissemination, fullStatusFor, MAX_CHEAP_STATUS_BYTES, type NodeParts } from './dissemination.js';
+import { type Dissemination, fullStatusFor, MAX_CHEAP_STATUS_BYTES, type NodeComponents } from './dissemination.js';
 import { Replicator, type StatusPolicy } from './replicator.js';
 
 /**
@@ -35,7 +35,7 @@ export class Mongering extends Replicator implements Dissemination {
   private vectorSentAt = -1;
 
   constructor(
-    parts: NodeParts,
+    parts: NodeComponents,
     private readonly peerSubset?: MongeringPeers,
     /**
      * If true, a rumor whose acknowledgment times out is forwarded to another peer without a coin flip. The EPFL course
@@ -217,7 +217,7 @@ class EarlyStatuses implements Timer {
   private budget = 0;
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly host: Mongering,
   ) {
     this.cursor = parts.context.random.below(Math.max(1, parts.peers.count));

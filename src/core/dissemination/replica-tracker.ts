@@ -7,7 +7,12 @@
 import { Capability, type Status, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
-import { challengeStatusFor, DEFAULT_CHALLENGE, type Dissemination, type NodeParts } from './dissemination.js';
+import {
+  challengeStatusFor,
+  DEFAULT_ADDRESS_CHALLENGE,
+  type Dissemination,
+  type NodeComponents,
+} from './dissemination.js';
 
 /** Counts how many neighbors have stored this node's own rumors. Created on first use to save memory. */
 export class ReplicaTracker implements Timer {
@@ -27,7 +32,7 @@ export class ReplicaTracker implements Timer {
   private readonly requests = new Set<{ readonly id: number; readonly replicas: number }>();
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly node: { readonly strategy: Dissemination; nextId(origin: string): number },
   ) {}
 
@@ -96,7 +101,7 @@ export class ReplicaTracker implements Timer {
     const { peers, vector, context } = this.parts;
     const challenge = {
       ...vector.withEntry(want(context.name, this.node.nextId(context.name))),
-      challenge: DEFAULT_CHALLENGE,
+      challenge: DEFAULT_ADDRESS_CHALLENGE,
     };
     for (let at = 0; at < peers.count; at++) {
       const peer = peers.at(at);

@@ -13,9 +13,9 @@ import { LIMITS } from '../protocol/limits.js';
 import { Capability, type Rumor, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
-import { indexAfter, MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+import { indexOfOriginAfter, MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
-import { fullStatusFor, type NodeParts, probeUnvalidatedPeer, sendableEndFor } from './dissemination.js';
+import { endOfSendableRange, fullStatusFor, type NodeComponents, probeUnvalidatedPeer } from './dissemination.js';
 import { type PeerSession, PeerSessions, type SessionStrategy } from './session.js';
 
 /** Lets a dissemination strategy override the default repair actions for a Status. */
@@ -42,7 +42,7 @@ export abstract class Replicator implements SessionStrategy {
    */
   private unlisted: UnlistedOrigins | undefined = undefined;
 
-  constructor(protected readonly parts: NodeParts) {
+  constructor(protected readonly parts: NodeComponents) {
     this.sessions = new PeerSessions(parts, this);
     this.acknowledgments = new Acknowledgments(parts, this.sessions);
   }
@@ -339,7 +339,10 @@ interface ComparisonBudget {
 }
 
 function originsIn(sorted: readonly Origin[], after: string, upTo: string | undefined): readonly Origin[] {
-  return sorted.slice(indexAfter(sorted, after), upTo === undefined ? sorted.length : indexAfter(sorted, upTo));
+  return sorted.slice(
+    indexOfOriginAfter(sorted, after),
+    upTo === undefined ? sorted.length : indexOfOriginAfter(sorted, upTo),
+  );
 }
 
 /**
@@ -353,7 +356,7 @@ class UnlistedOrigins {
   private readonly budgets = new Map<Peer, ComparisonBudget>();
   private readonly discoveredBudget: ComparisonBudget = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 };
 
-  constructor(private readonly parts: NodeParts) {}
+  constructor(private readonly parts: NodeComponents) {}
 
   /** Returns the origins to compare, or undefined if all origins should be compared in order of first appearance. */
   choose(scope: StatusScope, from: Peer): Unlisted | undefined {
@@ -455,7 +458,7 @@ class VectorComparison {
 
   /** @param unlisted The origins to compare even though the Status does not list them, or undefined for all origins. */
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     readonly status: Status,
     private readonly from: Peer,
     unlisted: Unlisted | undefined,
@@ -514,7 +517,7 @@ class VectorComparison {
 
   private addBehind(origin: Origin, peerNextId: number): void {
     const from = Math.max(peerNextId, 1);
-    const count = sendableEndFor(this.parts, origin, from, this.from) - from;
+    const count = endOfSendableRange(this.parts, origin, from, this.from) - from;
     if (count <= 0 && origin.impliedRange !== undefined && from < origin.impliedRange.to) this.withheld = origin;
     if (count <= 0 || from < origin.firstRetainedId) return;
     this.behind = appendItem(this.behind, { origin, from });

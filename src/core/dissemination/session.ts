@@ -34,7 +34,7 @@ import { Capability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { type NodeParts, probeUnvalidatedPeer, sendableEndFor } from './dissemination.js';
+import { endOfSendableRange, type NodeComponents, probeUnvalidatedPeer } from './dissemination.js';
 import { LoadMeter, Pacer, RttEstimator } from './session-meters.js';
 
 type SessionState = 'replicate' | 'catch-up' | 'silent';
@@ -277,7 +277,7 @@ export class PeerSessions implements Timer {
   private redundantPacer: Pacer | undefined = undefined;
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly strategy: SessionStrategy,
   ) {}
 
@@ -368,7 +368,7 @@ export class PeerSessions implements Timer {
     const session = this.getOrOpen(to);
     if (
       origin.impliedRange !== undefined &&
-      rumor.id >= sendableEndFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to)
+      rumor.id >= endOfSendableRange(this.parts, origin, session.find(origin)?.nextId ?? 1, to)
     )
       return false;
     const progress = session.progressOf(origin, rumor.id);
@@ -457,7 +457,7 @@ export class PeerSessions implements Timer {
 
   private sendMissingOf(session: PeerSession, progress: Progress): void {
     const { now } = this.parts.context;
-    const end = sendableEndFor(this.parts, progress.origin, progress.nextId, session.peer);
+    const end = endOfSendableRange(this.parts, progress.origin, progress.nextId, session.peer);
     const lostBefore = now - this.retransmitTimeout(session);
     if (this.isServedByOthers(session, progress) || this.isSuspended(session, progress)) return;
     if (progress.nextId >= end || progress.nextId < progress.origin.firstRetainedId) progress.isBehind = false;

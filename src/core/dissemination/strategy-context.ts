@@ -8,7 +8,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { announcesStrategy, type Rumor, strategyMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
-import { challengeStatusFor, type NodeParts } from './dissemination.js';
+import { challengeStatusFor, type NodeComponents } from './dissemination.js';
 import type { PerPeer, StrategyContext, StrategyParameters } from './strategy.js';
 
 /** Runs a callback of a custom strategy. The runner may catch exceptions that the callback throws. */
@@ -32,7 +32,7 @@ export class StrategyContextView implements StrategyContext {
   private readonly values: PeerValues<unknown>[] = [];
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly options: StrategyContextViewOptions,
   ) {
     this.random = parts.context.random.fork('rule');
@@ -158,7 +158,7 @@ export class StrategyMessages {
 
   /** @param strategy The hash that identifies the strategy. */
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly strategy: number,
   ) {}
 

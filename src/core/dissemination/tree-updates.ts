@@ -17,10 +17,10 @@ import type { Branch } from './tree-branch.js';
  * The origin that a `TreeEntry` is about. This is the origin's tree state (`Branch`), or its name if there is no such
  * state yet.
  */
-export type EntrySubject = Branch | string;
+export type BranchOrOriginName = Branch | string;
 
 /** Builds the current tree entry about an origin for one peer. */
-type EntryBuilder = (subject: EntrySubject, peer: Peer) => TreeEntry;
+type EntryBuilder = (subject: BranchOrOriginName, peer: Peer) => TreeEntry;
 
 /** The tree entries that are waiting to be sent to one peer. */
 interface PeerUpdates {
@@ -80,7 +80,7 @@ export class TreeUpdates implements Timer {
   }
 
   /** Queues a tree entry and sends the peer's whole queue at the end of this event-loop iteration. */
-  addUrgent(peer: Peer, subject: EntrySubject): void {
+  addUrgent(peer: Peer, subject: BranchOrOriginName): void {
     const updates = this.updatesFor(peer);
     updates.queue.add(subject, true);
     this.scheduleBy(updates, this.context.now);
@@ -205,12 +205,12 @@ const MAX_BITMAP_QUEUES = 15;
  */
 class EntryQueue {
   /** The queued origins, including canceled ones. If a canceled origin is added again, its last position applies. */
-  private subjects: readonly EntrySubject[] = EMPTY;
+  private subjects: readonly BranchOrOriginName[] = EMPTY;
   /**
    * Queue state of the origins that cannot use `Branch.entryStates`, either because the origin has no branch yet or
    * because this queue is not among the first `MAX_BITMAP_QUEUES`.
    */
-  private states: Map<EntrySubject, number> | undefined = undefined;
+  private states: Map<BranchOrOriginName, number> | undefined = undefined;
 
   /** @param index Zero-based queue number, which is never reused within a node. */
   constructor(private readonly index: number) {}
@@ -220,7 +220,7 @@ class EntryQueue {
     return this.subjects.length;
   }
 
-  add(subject: EntrySubject, isAwaited: boolean): void {
+  add(subject: BranchOrOriginName, isAwaited: boolean): void {
     // Skip an origin that is already queued under its name. This happens if its rumors were requested before any had
     // arrived.
     if (typeof subject !== 'string' && this.states?.has(subject.origin.name)) return;
@@ -235,10 +235,10 @@ class EntryQueue {
   }
 
   /** Empties the queue and returns the origins that were not canceled. */
-  take(): EntrySubject[] {
-    const taken: EntrySubject[] = [];
+  take(): BranchOrOriginName[] {
+    const taken: BranchOrOriginName[] = [];
     for (let at = this.subjects.length - 1; at >= 0; at--) {
-      const subject = this.subjects[at] as EntrySubject;
+      const subject = this.subjects[at] as BranchOrOriginName;
       if (this.stateOf(subject) !== NOT_QUEUED) taken.push(subject);
       this.setState(subject, NOT_QUEUED);
     }
@@ -247,19 +247,19 @@ class EntryQueue {
     return taken.reverse();
   }
 
-  private stateOf(subject: EntrySubject): number {
+  private stateOf(subject: BranchOrOriginName): number {
     return this.hasBitsIn(subject)
       ? (subject.entryStates >> (2 * this.index)) & 0b11
       : (this.states?.get(subject) ?? NOT_QUEUED);
   }
 
-  private setState(subject: EntrySubject, state: number): void {
+  private setState(subject: BranchOrOriginName, state: number): void {
     const shift = 2 * this.index;
     if (this.hasBitsIn(subject)) subject.entryStates = (subject.entryStates & ~(0b11 << shift)) | (state << shift);
     else (this.states ??= new Map()).set(subject, state);
   }
 
-  private hasBitsIn(subject: EntrySubject): subject is Branch {
+  private hasBitsIn(subject: BranchOrOriginName): subject is Branch {
     return this.index < MAX_BITMAP_QUEUES && typeof subject !== 'string';
   }
 }

@@ -28,11 +28,17 @@ import {
 } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Origin } from '../rumors/origin.js';
-import type { Dissemination, NodeParts } from './dissemination.js';
+import type { Dissemination, NodeComponents } from './dissemination.js';
 import { Mongering, type MongeringPeers } from './mongering.js';
 import type { StatusPolicy } from './replicator.js';
 import { Branch } from './tree-branch.js';
-import { type EntrySubject, MissingRumors, type RumorHolder, TREE_ACK_DELAY_MS, TreeUpdates } from './tree-updates.js';
+import {
+  type BranchOrOriginName,
+  MissingRumors,
+  type RumorHolder,
+  TREE_ACK_DELAY_MS,
+  TreeUpdates,
+} from './tree-updates.js';
 
 /** The tree dissemination strategy at one node. */
 export class Tree implements Dissemination, StatusPolicy {
@@ -61,7 +67,7 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly arrived: { readonly rumor: Rumor; readonly branch: Branch; readonly from: Peer }[] = [];
   private readonly random: Random;
 
-  constructor(private readonly parts: NodeParts) {
+  constructor(private readonly parts: NodeComponents) {
     const { context, peers, rumors, settings } = parts;
     this.mongeredPeers = new MongeredPeers(peers);
     this.mongering = new Mongering(parts, this.mongeredPeers);
@@ -164,8 +170,8 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /**
    * Returns true if the origin's latest rumor is so recent that it is probably still in transit to the peer (X17 in
-   * docs/reference/protocol.md). The rumor is then not sent in reply to the peer's Status. The peer receives a tree entry
-   * instead, so that it can request the rumor if necessary.
+   * docs/reference/protocol.md). The rumor is then not sent in reply to the peer's Status. The peer receives a tree
+   * entry instead, so that it can request the rumor if necessary.
    */
   isServed({ index }: Origin, peer: Peer): boolean {
     const branch = this.branches[index];
@@ -335,7 +341,7 @@ export class Tree implements Dissemination, StatusPolicy {
     else this.updates.add(peer, branch, false);
   }
 
-  private describe(subject: EntrySubject, peer: Peer): TreeEntry {
+  private describe(subject: BranchOrOriginName, peer: Peer): TreeEntry {
     if (typeof subject === 'string') return this.describeRequested(subject, peer);
     const { origin } = subject;
     return {

@@ -46,19 +46,19 @@ export interface ExpectedBlock {
 }
 
 /** Returns the number of file bytes that a full block at `level` covers. */
-export function coveredBytes(level: number): number {
+export function fileBytesPerBlock(level: number): number {
   return METAFILE_COVERED_BYTES * MAX_TREE_CHILDREN ** level;
 }
 
 /** Returns the maximum number of hashes in a block at `level`. */
-export function maxChildren(level: number): number {
+export function maxHashesPerBlock(level: number): number {
   return level === 0 ? MAX_METAFILE_CHUNKS : MAX_TREE_CHILDREN;
 }
 
 /** Returns the level and size that the child at `index` of a tree block must have. */
-export function expectedChild(block: HashBlock, index: number): ExpectedBlock {
+export function expectedChildBlock(block: HashBlock, index: number): ExpectedBlock {
   const level = block.level - 1;
-  const size = Math.min(coveredBytes(level), (block.size as number) - index * coveredBytes(level));
+  const size = Math.min(fileBytesPerBlock(level), (block.size as number) - index * fileBytesPerBlock(level));
   return { level, size };
 }
 
@@ -110,8 +110,8 @@ function readTreeBlock(bytes: Uint8Array): HashBlock | string {
     return `invalid hash tree block: level ${level}, size ${size} bytes (maximum file size: ${LIMITS.fileBytes} bytes)`;
   const count = (bytes.length - HEADER_BYTES) / HASH_BYTES;
   if (
-    size <= coveredBytes(level - 1) ||
-    Math.ceil(size / coveredBytes(level - 1)) !== count ||
+    size <= fileBytesPerBlock(level - 1) ||
+    Math.ceil(size / fileBytesPerBlock(level - 1)) !== count ||
     count > MAX_TREE_CHILDREN
   )
     return 'the number of hashes in a hash tree block does not match its declared size';

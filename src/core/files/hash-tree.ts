@@ -6,11 +6,11 @@
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import {
   CHUNK_BYTES,
-  coveredBytes,
   type ExpectedBlock,
-  expectedChild,
+  expectedChildBlock,
+  fileBytesPerBlock,
   type HashBlock,
-  maxChildren,
+  maxHashesPerBlock,
   readHashBlock,
   writeTreeBlock,
 } from './blocks.js';
@@ -170,8 +170,8 @@ export class HashTree {
       const { block, firstChunk, nextChild } = branch;
       if (nextChild < block.count) {
         branch.nextChild++;
-        const chunksBefore = (nextChild * coveredBytes(block.level - 1)) / CHUNK_BYTES;
-        return blockRef(block.hash(nextChild), expectedChild(block, nextChild), firstChunk + chunksBefore);
+        const chunksBefore = (nextChild * fileBytesPerBlock(block.level - 1)) / CHUNK_BYTES;
+        return blockRef(block.hash(nextChild), expectedChildBlock(block, nextChild), firstChunk + chunksBefore);
       }
       this.path.pop();
     }
@@ -234,7 +234,7 @@ export class HashTreeBuilder {
   private put(level: number, hash: Uint8Array, size: number): void {
     const open = (this.levels[level] ??= { hashes: new Uint8Array(CHUNK_BYTES), count: 0, size: 0 });
     // Close a full block only when another hash arrives, because until then the block may turn out to be the root.
-    if (open.count === maxChildren(level)) this.close(level, false);
+    if (open.count === maxHashesPerBlock(level)) this.close(level, false);
     open.hashes.set(hash, open.count++ * HASH_BYTES);
     open.size += size;
   }

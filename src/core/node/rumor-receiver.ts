@@ -7,7 +7,7 @@
 // Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in
 // docs/reference/protocol.md). Their route rumors therefore update the routing table but are not stored.
 
-import type { Dissemination, NodeParts } from '../dissemination/dissemination.js';
+import type { Dissemination, NodeComponents } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
@@ -30,7 +30,7 @@ export class RumorReceiver {
   private ambiguousCount = 0;
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly node: RumorReceiverHost,
     private readonly signer: RumorSigner | undefined,
   ) {

@@ -1,7 +1,7 @@
 // Wires up the services that address nodes by name (private messages, search and file sharing) and dispatches their
 // packets. Packets for other nodes are forwarded hop by hop through the `Router`.
 
-import type { NodeParts } from '../dissemination/dissemination.js';
+import type { NodeComponents } from '../dissemination/dissemination.js';
 import type { LocalFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
 import { FileSharing } from '../files/files.js';
@@ -30,7 +30,7 @@ export class UnicastServices {
   private fileSharing: FileSharing | undefined = undefined;
 
   constructor(
-    private readonly parts: NodeParts,
+    private readonly parts: NodeComponents,
     private readonly routes: RoutingTable,
     private readonly fileHost: ((name: string) => FileHost) | undefined,
     private readonly isSimple: boolean,

@@ -75,7 +75,7 @@ export interface SigningOptions {
 }
 
 /** The empty hash, which an origin's first message carries as its `previousHash`. */
-export const NO_HASH = new Uint8Array(0);
+export const EMPTY_HASH = new Uint8Array(0);
 
 /**
  * Maximum number of messages that can share one signature. The limit bounds how far back a node must search for the
@@ -210,7 +210,7 @@ export class SignatureChains {
       key,
       runId: 0,
       lastId,
-      signed: NO_HASH,
+      signed: EMPTY_HASH,
       signedId: lastId,
       next: nextHash,
       isForked: false,
@@ -240,7 +240,7 @@ export class SignatureChains {
         key: key.slice(),
         runId,
         lastId: 0,
-        signed: NO_HASH,
+        signed: EMPTY_HASH,
         signedId: 0,
         next: undefined,
         isForked: false,
@@ -273,7 +273,8 @@ export class SignatureChains {
 
   /**
    * Appends an accepted rumor to its origin's hash chain. A route rumor states which message the origin published last.
-   * If the origin has lost its state, that message can differ from the last one stored here (K9 in docs/reference/protocol.md).
+   * If the origin has lost its state, that message can differ from the last one stored here (K9 in
+   * docs/reference/protocol.md).
    */
   extend(rumor: Rumor, signature: Omit<RumorSignature, 'key'> | undefined): void {
     const chain = this.chains.get(rumor.origin);
@@ -284,7 +285,7 @@ export class SignatureChains {
       chain.runId = signature.runId;
       chain.signed = rumor.text === '' ? signature.previousHash : rumor;
       chain.signedId = rumor.id;
-    } else if (chain.signed === NO_HASH) {
+    } else if (chain.signed === EMPTY_HASH) {
       // The signed rumor is no longer available. Use this rumor as a stand-in, which is safe because no node compares
       // this hash.
       chain.signed = rumor;
@@ -323,7 +324,7 @@ export class SignatureChains {
   /** Returns the `previousId` and `previousHash` that the origin's next signed rumor must contain. */
   head(name: string): Pick<RumorSignature, 'previousId' | 'previousHash'> {
     const chain = this.chains.get(name);
-    return { previousId: chain?.lastId ?? 0, previousHash: chain === undefined ? NO_HASH : this.signedHash(chain) };
+    return { previousId: chain?.lastId ?? 0, previousHash: chain === undefined ? EMPTY_HASH : this.signedHash(chain) };
   }
 
   /**

@@ -139,8 +139,8 @@ export class LocalVersionVector {
    */
   part(after: string, upTo: string | undefined, bytes: number): Status {
     const { sorted } = this.rumors;
-    const from = indexAfter(sorted, after);
-    const end = upTo === undefined ? sorted.length : indexAfter(sorted, upTo);
+    const from = indexOfOriginAfter(sorted, after);
+    const end = upTo === undefined ? sorted.length : indexOfOriginAfter(sorted, upTo);
     let to = from;
     for (let bytesLeft = bytes; to < end && (to === from || bytesLeft > 0); to++)
       bytesLeft -= sizeOfWant((sorted[to] as Origin).want);
@@ -205,7 +205,7 @@ function listWants(origins: readonly Origin[]): Want[] {
 }
 
 /** Returns the index of the first origin whose name is greater than `name`. The origins must be sorted by name. */
-export function indexAfter(sorted: readonly Origin[], name: string): number {
+export function indexOfOriginAfter(sorted: readonly Origin[], name: string): number {
   return lowerBound(0, sorted.length, (index) => (sorted[index] as Origin).name <= name);
 }
 

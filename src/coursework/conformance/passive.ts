@@ -46,7 +46,7 @@ function defineLineFormat(requirement: Requirement, start: string, rest: string,
   return { requirement, start, pattern, example: start + example.replaceAll('@', '127.0.0.1:5000') };
 }
 
-export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
+export const OUTPUT_LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   O1: 'A node must print lines without trailing whitespace.',
 };
 
@@ -59,7 +59,7 @@ export function findLineFormat(line: string) {
  * Returns the output requirements for which the node printed at least one correctly formatted line. Once a requirement
  * has such a line, malformed lines with the same keywords are treated as debug output.
  */
-export function findWellFormedRequirements(lines: readonly string[]): ReadonlySet<Requirement> {
+export function findRequirementsWithValidOutput(lines: readonly string[]): ReadonlySet<Requirement> {
   return new Set(
     lines.flatMap((line) => {
       const format = findLineFormat(line);
@@ -148,6 +148,6 @@ export const EXTENSION_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   X3: 'A node must send extensions only to peers that have announced support for them.',
 };
 
-export function isExtension(packet: Packet | Bundle): boolean {
+export function usesProtocolExtension(packet: Packet | Bundle): boolean {
   return packet.kind === 'bundle' || (packet.kind === 'status' && packet.scope.kind !== 'all');
 }

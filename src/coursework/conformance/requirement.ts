@@ -76,7 +76,7 @@ const PREREQUISITE_SYMPTOMS = {
 } as const;
 
 /** Returns the error for a check that cannot continue because the node violates a prerequisite. */
-export function createBlockedError(requirement: keyof typeof PREREQUISITE_SYMPTOMS): InconclusiveError {
+export function createFailedPrerequisiteError(requirement: keyof typeof PREREQUISITE_SYMPTOMS): InconclusiveError {
   return new InconclusiveError(`${PREREQUISITE_SYMPTOMS[requirement]} (${requirement})`, {
     kind: 'blocked-by',
     requirement,

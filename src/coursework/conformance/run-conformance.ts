@@ -12,9 +12,9 @@ import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
   CONFORMANCE_CHECKS,
-  DEFAULT_CHECK,
   describeRequirement,
-  PASSIVE_REQUIREMENTS,
+  FALLBACK_CONFORMANCE_CHECK,
+  PASSIVELY_CHECKED_REQUIREMENTS,
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
 } from './checks/all.js';
@@ -24,9 +24,9 @@ import { StdioHarnessFactory } from './harness/stdio-harness.js';
 import {
   findLineFormat,
   findLineViolation,
-  findWellFormedRequirements,
+  findRequirementsWithValidOutput,
   findWireViolations,
-  isExtension,
+  usesProtocolExtension,
 } from './passive.js';
 import { InconclusiveError, type Requirement, type SkipReason, ViolationError } from './requirement.js';
 
@@ -59,7 +59,10 @@ export async function runConformance(
   const isWanted = (requirement: string) => options.only?.has(requirement as Requirement) ?? true;
   const checks = CONFORMANCE_CHECKS.filter(({ requirements }) => Object.keys(requirements).some(isWanted));
   // If only passive requirements are selected, run one check anyway to generate traffic and output.
-  const wanted = checks.length > 0 || !Object.keys(PASSIVE_REQUIREMENTS).some(isWanted) ? checks : [DEFAULT_CHECK];
+  const wanted =
+    checks.length > 0 || !Object.keys(PASSIVELY_CHECKED_REQUIREMENTS).some(isWanted)
+      ? checks
+      : [FALLBACK_CONFORMANCE_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
   const isMandatory = (requirement: Requirement) =>
     options.strict === true || harnessOptions.deadlines.course.requiredIds.has(requirement);
@@ -218,7 +221,7 @@ function wasInterruptedByFailure(requirement: Requirement, { check, failures, pa
  * Returns whether the requirement is checked passively and the node produced the traffic or output needed to check it.
  */
 function passedPassively(requirement: Requirement, results: readonly CheckResult[]): boolean {
-  if (!(requirement in PASSIVE_REQUIREMENTS)) return false;
+  if (!(requirement in PASSIVELY_CHECKED_REQUIREMENTS)) return false;
   return results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
 }
 
@@ -230,7 +233,7 @@ const REQUIRES_SOCKETS_NOTE =
  * because the traffic of all checks is inspected.
  */
 function getSkipReason(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
-  const isPassive = requirement in PASSIVE_REQUIREMENTS;
+  const isPassive = requirement in PASSIVELY_CHECKED_REQUIREMENTS;
   const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
   const [first] = checkedBy.flatMap(({ unchecked }) => unchecked ?? []);
   const runsWithoutSockets = CONFORMANCE_CHECKS.every(
@@ -356,7 +359,9 @@ function findPassiveViolations(
   hasUnusualInput: boolean,
 ): ReadonlyMap<Requirement, CheckEvidence> {
   const violations = new Map<Requirement, CheckEvidence>();
-  const wellFormed = findWellFormedRequirements(entries.flatMap((entry) => (entry.kind === 'line' ? entry.text : [])));
+  const wellFormed = findRequirementsWithValidOutput(
+    entries.flatMap((entry) => (entry.kind === 'line' ? entry.text : [])),
+  );
   for (const [i, entry] of entries.entries()) {
     for (const [requirement, expected] of findEntryViolations(entry, address, hasUnusualInput)) {
       if (!violations.has(requirement) && !wellFormed.has(requirement))
@@ -384,7 +389,7 @@ function findEntryViolations(
     return [['P1', `a datagram from the node's gossip address ${address}, not from ${entry.source}`]];
   const packet = decode(entry.bytes, 'course');
   const form = hasUnusualInput ? [] : findWireViolations(entry.bytes);
-  if (typeof packet === 'string' || !isExtension(packet)) return form;
+  if (typeof packet === 'string' || !usesProtocolExtension(packet)) return form;
   return [...form, ['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']];
 }
 

@@ -11,7 +11,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { isDirectory } from '../../node/storage/ensure-directory.js';
 import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
 import { definesClientFlags, definesNodeFlags } from '../../testbed/external/build/recipes/course-programs.js';
-import { isTest } from '../../testbed/external/build/recipes/script-recipes.js';
+import { isTestFile } from '../../testbed/external/build/recipes/script-recipes.js';
 import { ExtractionBudget, extractArchive, isArchive, readMagicBytes, stripArchiveExtension } from './unpack.js';
 
 /** Maximum nesting depth of directories and archives to search for programs. */
@@ -375,7 +375,7 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
   if (names.some((name) => PROGRAM_ROOT_MARKERS.test(name))) return true;
   if (!hasProgramFiles(directory, names)) return false;
   const isProgram = (text: string, path: string) =>
-    (definesNodeFlags(text) && !isTest(path)) ||
+    (definesNodeFlags(text) && !isTestFile(path)) ||
     (isClass && (isArchive(path) || path.split('/').some((part) => PROGRAM_ROOT_MARKERS.test(part))));
   const mayContainProgram = (name: string) =>
     isDirectory(join(directory, name)) ? findSource(join(directory, name), isProgram) : isClass && isArchive(name);
@@ -384,7 +384,7 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
     findSource(directory, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || definesNodeFlags(text)));
   if (
     !isProject &&
-    names.filter((name) => !SOURCE_DIRECTORIES.includes(name) && !isTest(`${name}/`) && mayContainProgram(name))
+    names.filter((name) => !SOURCE_DIRECTORIES.includes(name) && !isTestFile(`${name}/`) && mayContainProgram(name))
       .length > 1
   )
     return false;
@@ -408,7 +408,7 @@ function isNodeWithClient(directories: readonly (string | undefined)[]): boolean
  * client.
  */
 export function findClient(directory: string | undefined): string | undefined {
-  return findSource(directory, (text, path) => definesClientFlags(text) && !isTest(path));
+  return findSource(directory, (text, path) => definesClientFlags(text) && !isTestFile(path));
 }
 
 /**

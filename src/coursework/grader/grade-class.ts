@@ -15,7 +15,7 @@ import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
-import { splitFailure } from '../../testbed/supervisor/process-handle.js';
+import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
 import { REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
 import { type ConformanceReport, selectRelevantEntries, sortByGuideOrder } from '../conformance/report.js';
 import type { Requirement } from '../conformance/requirement.js';
@@ -309,7 +309,7 @@ function getProgramFailures(grading: GradingConfig, result: SubmissionResult): r
 }
 
 function createProgramFailure(reason: string, where: string, command: string): GradeFailure {
-  const { title, lines } = splitFailure(reason);
+  const { title, lines } = splitFailureMessage(reason);
   return { title, details: [...(where === '' ? [] : [where]), ...lines], evidence: [], command };
 }
 
@@ -325,8 +325,8 @@ type Evidence = NonNullable<CheckedRequirement['evidence']>;
 const MAX_LISTED_VIOLATIONS = 5;
 
 /**
- * Returns one failure for each violated requirement, in the order of docs/guides/write-a-node, followed by the failures for untested
- * requirements.
+ * Returns one failure for each violated requirement, in the order of docs/guides/write-a-node, followed by the failures
+ * for untested requirements.
  */
 function getRequirementFailures(
   grading: GradingConfig,
@@ -557,7 +557,7 @@ function scoreNetwork({ name, points, scenario }: GradingScenario, result: Submi
     name,
     points,
     earned,
-    explanation: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailure(reasons[0]).title,
+    explanation: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailureMessage(reasons[0]).title,
   };
 }
 

@@ -11,7 +11,7 @@ import { parseNetworkFile, readNetwork } from '../../testbed/scenario/yaml/netwo
 import { profile } from '../../testbed/scenario/yaml/parts/names.js';
 import { type Field, listOf, record, transform, withShorthand } from '../../testbed/scenario/yaml/shape/compounds.js';
 import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
-import type { ParseContext, Shape, TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
+import type { ParseContext, TextFile, YamlSchema } from '../../testbed/scenario/yaml/shape/shape.js';
 import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
 import { describeRequirement, REQUIREMENTS, selectRequirements } from '../conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../conformance/requirement.js';
@@ -205,7 +205,7 @@ const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<num
 const requirementPoints = record(
   'a map of requirements to points',
   Object.fromEntries([...sectionFields, ...requirementFields]),
-) as Shape<GradingConfig['requirements']>;
+) as YamlSchema<GradingConfig['requirements']>;
 
 /**
  * Returns the points that the grading file assigns to each requirement. If points are assigned to a whole section, they
@@ -264,7 +264,7 @@ const name = scalar(
 );
 
 /** Parser for a network that is defined in a separate file. Errors are reported with the line numbers of that file. */
-const networkFile: Shape<NetworkSource> = {
+const networkFile: YamlSchema<NetworkSource> = {
   title: 'the path of a network file, relative to this file',
   schema: text.schema,
   read(node, context) {
@@ -297,7 +297,7 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
 }
 
 /** Parser for a network that is defined inline in the grading file. */
-const inlineNetwork: Shape<NetworkSource> = {
+const inlineNetwork: YamlSchema<NetworkSource> = {
   title: 'a network definition in the network file format',
   schema: { $ref: 'network.schema.json' },
   read(node, context) {
@@ -330,7 +330,7 @@ const entry = record('a graded network', {
 });
 
 /** Schema of the `networks` list in a grading file. */
-const networks: Shape<readonly GradingScenario[]> = listOf({
+const networks: YamlSchema<readonly GradingScenario[]> = listOf({
   title: entry.title,
   schema: entry.schema,
   read(node, context) {
@@ -378,7 +378,7 @@ const requirementSelector = scalar(
   (value) => names.find((name) => name === value),
 );
 
-const conformance: Shape<ConformanceGrading> = withShorthand(
+const conformance: YamlSchema<ConformanceGrading> = withShorthand(
   transform(points, (amount): ConformanceGrading => ({ points: amount, only: undefined })),
   record('a map of conformance options', {
     points: {
@@ -451,7 +451,7 @@ const fields = record('a grading file', {
 });
 
 /** Schema of a complete grading file. docs/grading.schema.json is generated from this definition. */
-export const gradingFileShape: Shape<GradingConfig> = transform(fields, toGrading);
+export const gradingFileSchema: YamlSchema<GradingConfig> = transform(fields, toGrading);
 
 function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): GradingConfig {
   const year = parsed.profile === undefined ? undefined : (Number(parsed.profile) as CourseYear);
@@ -515,7 +515,7 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
     );
     return undefined;
   }
-  const read = gradingFileShape.read(contents, context);
+  const read = gradingFileSchema.read(contents, context);
   if (read === undefined) return undefined;
   for (const { where, message } of findProblems(read)) context.addProblemOf(where, message);
   return read;

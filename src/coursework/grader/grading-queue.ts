@@ -17,11 +17,11 @@ import { convertLineEndings } from '../../testbed/external/build/recipes/recipe.
 import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatShellWord, quoteShellWord, splitShellWords } from '../../testbed/scenario/programs/commands.js';
 import {
-  courseOf,
+  courseOfProgram,
   type ExternalProgram,
   UNSUPPORTED_COURSE_MESSAGE,
 } from '../../testbed/scenario/programs/external-program.js';
-import { latestEnd } from '../../testbed/scenario/scenario.js';
+import { latestEndTimeMs } from '../../testbed/scenario/scenario.js';
 import { isolatedCommand } from '../../testbed/supervisor/isolated-run.js';
 import type { SupervisorClient } from '../../testbed/supervisor/process-handle.js';
 import { createConformanceReport } from '../conformance/report.js';
@@ -135,7 +135,7 @@ export class GradingQueue {
       if (signal.aborted) return undefined;
       const { submission, fingerprint } = candidate;
       return {
-        ...notYetGraded(submission.name),
+        ...createUngradedResult(submission.name),
         fingerprint,
         failure: `cannot grade the submission: ${(error as Error).message}`,
       };
@@ -207,7 +207,7 @@ export function findCommonFailures(results: readonly SubmissionResult[]): readon
 }
 
 /** Returns the placeholder result for a submission that has not been graded yet. */
-export function notYetGraded(submission: string): SubmissionResult {
+export function createUngradedResult(submission: string): SubmissionResult {
   return {
     submission,
     fingerprint: '',
@@ -394,7 +394,7 @@ async function buildAndRun(
   try {
     ({ program, steps } = prepare(given));
     if (grading.networks.length > 0 && isMissingClient(program)) rejectUnbuildableClient(given);
-    if (grading.conformance !== undefined && !courseOf(program).usesPeersterProtocol)
+    if (grading.conformance !== undefined && !courseOfProgram(program).usesPeersterProtocol)
       throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
@@ -479,7 +479,7 @@ function withDependencies(given: ExternalProgram): ExternalProgram {
  * client.
  */
 export function isMissingClient(program: ExternalProgram): boolean {
-  return program.client === undefined && courseOf(program).programs?.clientFlags !== undefined;
+  return program.client === undefined && courseOfProgram(program).programs?.clientFlags !== undefined;
 }
 
 /**
@@ -570,7 +570,7 @@ const CONFORMANCE_TIMEOUT_MS = 3_600_000;
  */
 function getWorkerTimeout({ networks, conform }: GradingJob): number {
   const durations = networks.map(
-    ({ scenario, runs }) => runs * (scenario.warmUp + latestEnd(scenario) + RUN_OVERHEAD_MS),
+    ({ scenario, runs }) => runs * (scenario.warmUp + latestEndTimeMs(scenario) + RUN_OVERHEAD_MS),
   );
   return durations.reduce((sum, each) => sum + each, conform === undefined ? 0 : CONFORMANCE_TIMEOUT_MS);
 }

@@ -3,7 +3,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
-import { runAll } from '../../testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import { selectRequirements } from '../conformance/checks/all.js';
@@ -77,7 +77,12 @@ async function runGradingScenario(
   const runs: NetworkRun[] = [];
   const onRunEnd = (network: ScenarioRunner, run: ScenarioRun): void => void runs.push(summarizeRun(network, run));
   try {
-    await runAll(scenario, { engine: defaultEngineFor(scenario.programs), ...options, signal, onRunEnd });
+    await runScenarioRepeatedly(scenario, {
+      engine: defaultEngineFor(scenario.programs),
+      ...options,
+      signal,
+      onRunEnd,
+    });
     return { result: { name, runs }, hasTimedOut: runs.some(({ result }) => result.wasKilled) };
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;

@@ -64,7 +64,7 @@ interface GradingConditions {
  * Returns a hash of all inputs that affect a submission's result. Points are excluded because grades are recomputed
  * from the stored results.
  */
-export async function computeFingerprint(
+export async function hashGradingInputs(
   { name: student, directory, problem }: Submission,
   conditions: GradingConditions,
 ): Promise<string> {

@@ -18,7 +18,7 @@ import {
   unwrapPrivateMessage,
 } from '../../wire/json-packets.js';
 import { type DataSharingOptions, DataSharingService } from './data-sharing.js';
-import { formatJson, JsonSocketAdapter, messageToText, RecentList, textToMessage } from './json-socket.js';
+import { BoundedList, formatJson, JsonSocketAdapter, messageToText, textToMessage } from './json-socket.js';
 
 /**
  * Options for `Course2021Node`. The property names match the command-line flags of the EPFL course's node. Durations
@@ -56,7 +56,7 @@ const KNOWN_MESSAGE_TYPES = /^(chat|rumor|status|ack|empty|private|datarequest|d
 /** A node that implements the JSON protocol that the EPFL course has used since 2021. */
 export class Course2021Node {
   readonly files: DataSharingService;
-  readonly processed = new RecentList<JsonMessage>();
+  readonly processed = new BoundedList<JsonMessage>();
   /** Callbacks that receive each packet when its message is processed. */
   readonly watchers = new Set<(packet: JsonPacket) => void>();
   /** Routing table, which maps each destination to its next hop. A neighbor is its own next hop. */

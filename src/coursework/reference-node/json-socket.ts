@@ -17,7 +17,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { type Packet, privateMessage, rumor, status, want } from '../../core/protocol/packet.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import { createPeer, type UdpPeer } from '../../node/udp/addresses/address-book.js';
-import type { DatagramPath, OnDatagram, UdpSocket } from '../../node/udp/udp-socket.js';
+import type { DatagramTransport, OnDatagram, UdpSocket } from '../../node/udp/udp-socket.js';
 import { decode, encode } from '../../wire/codec.js';
 import {
   extractJsonRumors,
@@ -30,18 +30,18 @@ import {
 
 /** Initial TTL of outgoing packets. Until 2023, nodes decremented the TTL at each hop. */
 const INITIAL_TTL = 64;
-/** Total size of the items, in characters of JSON, that a `RecentList` accumulates before it evicts older items. */
+/** Total size of the items, in characters of JSON, that a `BoundedList` accumulates before it evicts older items. */
 const GENERATION_SIZE_CHARS = 25_000_000;
 
 /**
  * Wraps a UDP socket so that the core exchanges JSON packets with other nodes. The adapter also records recent packets
  * for the HTTP API.
  */
-export class JsonSocketAdapter implements DatagramPath {
+export class JsonSocketAdapter implements DatagramTransport {
   /** The node's address as `ip:port`, which identifies the node to other nodes. */
   readonly address: string;
-  readonly received = new RecentList<JsonPacket>();
-  readonly sent = new RecentList<JsonPacket>();
+  readonly received = new BoundedList<JsonPacket>();
+  readonly sent = new BoundedList<JsonPacket>();
   /**
    * Callback for each incoming packet, called before the core receives the packet. If the callback throws, the packet
    * is dropped as malformed.
@@ -206,7 +206,7 @@ export function formatJson(value: unknown): string {
  * An append-only list with bounded memory use. Items are evicted in generations: when the items added since the last
  * eviction reach `GENERATION_SIZE_CHARS`, all older items are removed.
  */
-export class RecentList<T> extends Array<T> {
+export class BoundedList<T> extends Array<T> {
   static override readonly [Symbol.species] = Array;
   private characters = 0;
   private oldCount = 0;

@@ -116,7 +116,7 @@ export interface WaitOptions {
  * @param vector Pairs of an origin and the first rumor ID that is not required.
  * @throws TIMED_OUT, CLOSED, WRITE_FAILED, or the abort reason of the signal.
  */
-export async function awaitVector(
+export async function awaitVersionVector(
   control: ReadonlyNodeControl,
   notifier: ChangeNotifier,
   vector: readonly (readonly [origin: string, nextId: number])[],
@@ -133,7 +133,7 @@ export async function awaitVector(
         missing.map(([origin, nextId]) => ({ origin, firstId: node.nextId(origin), lastId: nextId - 1 })),
       ),
     );
-  await awaitSavedForReaders(control);
+  await awaitMessagesSaved(control);
 }
 
 /**
@@ -142,7 +142,7 @@ export async function awaitVector(
  *
  * @throws WRITE_FAILED if the disk has failed.
  */
-export async function awaitSavedForReaders({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
+export async function awaitMessagesSaved({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
   await storage?.saved().catch((error: unknown) => {
     if (storage.full === undefined) throw error;
   });

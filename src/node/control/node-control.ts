@@ -58,7 +58,7 @@ export interface NodeClock {
 }
 
 /** The monitoring hook of the disk that stores a node's log. */
-export interface ObservedDisk {
+export interface DiskWithSyncHook {
   /** Called after each sync with the duration of the sync, in milliseconds. */
   onSync: (ms: number) => void;
 }
@@ -96,7 +96,7 @@ export interface NodeControl {
   readonly counters: PacketCounters;
   readonly files: FileControl;
   /** The disk that stores the log. Undefined if the log is kept only in memory or on an emulated disk. */
-  readonly logDisk?: ObservedDisk | undefined;
+  readonly logDisk?: DiskWithSyncHook | undefined;
   /**
    * The node's persistent storage, or undefined if the node persists nothing. After publishing a message or changing
    * the peers, callers must await `saved` before they report success.

@@ -11,13 +11,13 @@ import type { Logger } from './logger.js';
  * Returns the event kinds to subscribe to at the logger's level. Events for dropped packets are included at every
  * level, because they reveal forged rumors, which are logged as warnings.
  */
-export function loggedKinds(logger: Logger): ReadonlySet<EventKind> {
+export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
   const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped'];
   if (logger.isEnabled('info')) kinds.push('peer-discovered', 'peer-removed');
   return new Set(kinds);
 }
 
-/** Returns an event listener that logs the event kinds from `loggedKinds`. */
+/** Returns an event listener that logs the event kinds from `loggedEventKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
   const counts = { collision: 0, 'name-conflict': 0 };
   const signatureWarnings = new SignatureWarnings(logger, now);

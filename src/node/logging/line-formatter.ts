@@ -91,7 +91,7 @@ const FORMATS: {
 };
 
 /** The event kinds that can produce output lines. */
-export const PRINTED_KINDS: ReadonlySet<EventKind> = new Set(Object.keys(FORMATS) as EventKind[]);
+export const PRINTED_EVENT_KINDS: ReadonlySet<EventKind> = new Set(Object.keys(FORMATS) as EventKind[]);
 
 function isSameList(a: readonly Peer[], b: PeerList): boolean {
   if (a.length !== b.length) return false;

@@ -39,7 +39,7 @@ const MAX_BUFFERED_BYTES = 1_048_576;
  * Prefix of the metadata keys that store, for each origin, the range of route rumor IDs that were never received but
  * are implied by a signature. The origin's name follows the prefix.
  */
-export const IMPLIED_RANGE_KEY_PREFIX = 'vouched/';
+export const SKIPPED_ROUTE_RUMORS_KEY_PREFIX = 'vouched/';
 /** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
 /** Metadata key that stores the incarnation of the log. */
@@ -186,7 +186,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   persistImpliedRange(origin: string, range: IdRange): void {
-    this.store.setMetadata(IMPLIED_RANGE_KEY_PREFIX + origin, JSON.stringify(range));
+    this.store.setMetadata(SKIPPED_ROUTE_RUMORS_KEY_PREFIX + origin, JSON.stringify(range));
   }
 
   /**

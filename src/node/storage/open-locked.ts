@@ -20,7 +20,7 @@ const LOCKED_CODES = ['EAGAIN', 'EBUSY'];
  * @returns The file descriptor, or undefined if the file is already locked.
  * @throws The file system error if the file cannot be opened for any other reason.
  */
-export async function openLocked(path: string): Promise<number | undefined> {
+export async function openAndLockFile(path: string): Promise<number | undefined> {
   const flags = LOCKING_FLAGS[process.platform];
   let fd: number | undefined;
   try {

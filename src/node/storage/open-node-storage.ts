@@ -14,7 +14,7 @@ import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { IMPLIED_RANGE_KEY_PREFIX, NodeStorage } from './node-storage.js';
+import { NodeStorage, SKIPPED_ROUTE_RUMORS_KEY_PREFIX } from './node-storage.js';
 import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
@@ -46,9 +46,9 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });
   for (const [key, value] of store.metadata)
-    if (key.startsWith(IMPLIED_RANGE_KEY_PREFIX))
+    if (key.startsWith(SKIPPED_ROUTE_RUMORS_KEY_PREFIX))
       origins.push({
-        name: key.slice(IMPLIED_RANGE_KEY_PREFIX.length),
+        name: key.slice(SKIPPED_ROUTE_RUMORS_KEY_PREFIX.length),
         nextId: 1,
         nextHop: undefined,
         impliedRange: JSON.parse(value) as IdRange,

@@ -40,7 +40,7 @@ function identifyHost(): string {
 /**
  * Returns a unique path for a partial file in `directory`. The file name identifies the process that writes the file.
  */
-export function makePartialPath(directory: string): string {
+export function makePartialFilePath(directory: string): string {
   return join(directory, `.peerster-${identifyHost()}-${process.pid}-${RUN_ID}-${randomUUID()}`);
 }
 
@@ -143,7 +143,7 @@ export function replaceFile(path: string, contents: Contents, mode = PRIVATE_MOD
 type Contents = string | Uint8Array;
 
 function withPartial(path: string, contents: Contents, mode: number, finish: (partial: string) => void): void {
-  const partial = makePartialPath(dirname(path));
+  const partial = makePartialFilePath(dirname(path));
   try {
     // Sync the file so that a crash cannot leave an empty key file.
     writeFileSync(partial, contents, { mode, flush: true });

@@ -10,7 +10,7 @@ import {
   type DisseminationFactory,
   isStrategyName,
 } from '../../core/dissemination/built-in-strategies.js';
-import { factoryFromFunction } from '../../core/dissemination/custom-strategy.js';
+import { strategyFactoryFromFunction } from '../../core/dissemination/custom-strategy.js';
 import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
@@ -38,7 +38,7 @@ import {
 } from './addresses/hosts.js';
 import { SYSTEM_CLOCK } from './system-clock.js';
 import { UdpNode } from './udp-node.js';
-import { type DatagramPath, UdpSocket } from './udp-socket.js';
+import { type DatagramTransport, UdpSocket } from './udp-socket.js';
 
 export interface UdpNodeOptions {
   /**
@@ -97,7 +97,7 @@ export interface UdpNodeOptions {
   /** Called with human-readable warnings and informational messages. */
   readonly onDiagnostic?: DiagnosticReporter | undefined;
   /** Wraps each of the node's sockets, for example to inject faults into the traffic. */
-  readonly wrapSocket?: ((socket: UdpSocket) => DatagramPath) | undefined;
+  readonly wrapSocket?: ((socket: UdpSocket) => DatagramTransport) | undefined;
 }
 
 /** The node options after validation, with all defaults applied. */
@@ -150,7 +150,7 @@ function checkOptions(options: UdpNodeOptions) {
  * string.
  */
 function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
-  if (typeof strategy === 'function') return factoryFromFunction(strategy);
+  if (typeof strategy === 'function') return strategyFactoryFromFunction(strategy);
   if (isStrategyName(strategy)) return BUILT_IN_STRATEGIES[strategy];
   throw invalidRequest(
     `cannot load a strategy from the path ${checkStrategyName(strategy)}; pass a custom strategy as a function, for example (node) => ({ onRumor(rumor, from) { … } })`,
@@ -232,8 +232,8 @@ async function loadSigning(
       );
     return undefined;
   }
-  const { openSigning } = await import('../open-signing.js');
-  return openSigning(name, signing, storage);
+  const { loadSigningKeys } = await import('../open-signing.js');
+  return loadSigningKeys(name, signing, storage);
 }
 
 /**

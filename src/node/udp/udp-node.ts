@@ -22,7 +22,7 @@ import type { Settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
 import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
-import type { FileControl, NodeControl, NodeInfo, ObservedDisk } from '../control/node-control.js';
+import type { DiskWithSyncHook, FileControl, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
@@ -34,7 +34,7 @@ import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { HostnameResolver, resolveHost } from './addresses/hosts.js';
 import { MAX_TIMER_DELAY_MS, SYSTEM_CLOCK } from './system-clock.js';
 import {
-  type DatagramPath,
+  type DatagramTransport,
   RECEIVE_BUFFER_BYTES,
   type ReceivedDatagram,
   receiveBufferErrorCount,
@@ -61,9 +61,9 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private readonly fileStore: FileStore;
   private readonly dropsAtStart = receiveBufferErrorCount();
   private socket: UdpSocket;
-  private path: DatagramPath;
+  private path: DatagramTransport;
   /** Datagrams that arrived while the node was paused. Undefined while the node is running. */
-  private backlog: Backlog | undefined;
+  private backlog: DatagramBacklog | undefined;
   /** Steps to run when the paused node resumes. */
   private readonly deferredSteps: ((node: Node) => void)[] = [];
   private hasReportedFullLog = false;
@@ -92,7 +92,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
   }
 
-  get logDisk(): ObservedDisk | undefined {
+  get logDisk(): DiskWithSyncHook | undefined {
     return this.parts.logDisk;
   }
 
@@ -156,7 +156,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
    */
   pause(): void {
     if (this.backlog === undefined) this.flush();
-    this.backlog = new Backlog();
+    this.backlog = new DatagramBacklog();
     this.flushScheduler.stop();
   }
 
@@ -196,7 +196,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     else this.deferredSteps.push(act);
   }
 
-  private listen(): DatagramPath {
+  private listen(): DatagramTransport {
     const { socket, parts } = this;
     const path = parts.wrapSocket?.(socket) ?? socket;
     socket.onSendError = (host, port) => this.hostnames.suspect(this.book.intern(host, port));
@@ -337,7 +337,7 @@ interface UdpNodeParts {
   readonly memory: number;
   readonly peers: readonly UdpPeer[];
   readonly socket: UdpSocket;
-  readonly wrapSocket: ((socket: UdpSocket) => DatagramPath) | undefined;
+  readonly wrapSocket: ((socket: UdpSocket) => DatagramTransport) | undefined;
   readonly book: AddressBook;
   readonly connections: Connections;
   readonly report: DiagnosticReporter;
@@ -349,7 +349,7 @@ interface UdpNodeParts {
   /** The persistent storage, if any. The node takes ownership of the storage. */
   readonly storage: NodeStorage | undefined;
   /** The disk that stores the log, if any. */
-  readonly logDisk: ObservedDisk | undefined;
+  readonly logDisk: DiskWithSyncHook | undefined;
 }
 
 /**
@@ -429,7 +429,7 @@ const DATAGRAM_OVERHEAD_BYTES = 512;
  * Queues the datagrams for a paused node, up to the capacity of a socket's receive buffer. Further datagrams are
  * dropped.
  */
-export class Backlog {
+export class DatagramBacklog {
   private datagrams: ReceivedDatagram[] = [];
   private size = 0;
 

@@ -168,7 +168,7 @@ function bind(socket: Socket, { port, host }: Address): void {
  * The interface through which a node sends and receives datagrams: either its socket or a wrapper that intercepts the
  * traffic.
  */
-export type DatagramPath = Pick<UdpSocket, 'send' | 'receive'>;
+export type DatagramTransport = Pick<UdpSocket, 'send' | 'receive'>;
 
 const BIND_ERROR_REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use by another program',
@@ -200,11 +200,13 @@ function bindError(
  */
 export function receiveBufferErrorCount(): number | undefined {
   const v4 = readProcFile('/proc/net/snmp');
-  return v4 === '' ? undefined : parseSnmp(v4) + parseSnmp6(readProcFile('/proc/net/snmp6'));
+  return v4 === ''
+    ? undefined
+    : parseIpv4ReceiveBufferErrors(v4) + parseIpv6ReceiveBufferErrors(readProcFile('/proc/net/snmp6'));
 }
 
 /** Extracts `RcvbufErrors` from /proc/net/snmp, which has one `Udp:` line with column names and one with values. */
-export function parseSnmp(text: string): number {
+export function parseIpv4ReceiveBufferErrors(text: string): number {
   const lines = text.split('\n').filter((line) => line.startsWith('Udp:'));
   const [names, values] = lines.map((line) => line.trim().split(/\s+/));
   const column = names?.indexOf('RcvbufErrors') ?? -1;
@@ -212,6 +214,6 @@ export function parseSnmp(text: string): number {
 }
 
 /** Extracts `Udp6RcvbufErrors` from /proc/net/snmp6, which has one name and one value per line. */
-export function parseSnmp6(text: string): number {
+export function parseIpv6ReceiveBufferErrors(text: string): number {
   return Number(/^Udp6RcvbufErrors\s+(\d+)/m.exec(text)?.[1] ?? 0);
 }

@@ -1,12 +1,12 @@
 // Finds the rumors that nodes are missing and explains why they have not been delivered.
 //
-// `findMissing` lists the missing rumors. `ObstacleFinder` searches the topology, starting from the nodes that have a
-// rumor, for obstacles such as failed links, packet loss and stopped nodes. `formatObstacle` describes an obstacle for
-// the user.
+// `findMissingRumors` lists the missing rumors. `DeliveryObstacleFinder` searches the topology, starting from the nodes
+// that have a rumor, for obstacles such as failed links, packet loss and stopped nodes. `formatObstacle` describes an
+// obstacle for the user.
 
 import { formatPercent } from '../../core/format.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
-import { countNetwork, type Engine } from '../engines/engine.js';
+import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossRateOf } from '../scenario/faults/fault.js';
@@ -44,7 +44,7 @@ interface ObservedNetwork {
 }
 
 /** Finds the rumors that a running node has and other nodes are missing. Lists at most `maxEntries` ranges. */
-export function findMissing(
+export function findMissingRumors(
   network: ObservedNetwork & { readonly convergenceTarget: ConvergenceTarget },
   maxEntries: number,
 ): MissingSummary {
@@ -111,7 +111,7 @@ export function highestStoredId(engine: Engine, origin: string): number {
  * A reason why a rumor has not reached a node yet. Nodes are identified by index. In `link-failure` and `waiting`,
  * `from` is the node closer to the rumor.
  */
-export type Obstacle =
+export type DeliveryObstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
   /** `unavailableNodes` lists the down or paused nodes that border the unreachable part of the network. */
   | { readonly kind: 'no-path'; readonly unavailableNodes: readonly number[] }
@@ -137,7 +137,7 @@ const MAX_OBSTACLES = 10;
  * Finds delivery obstacles in the current state of a network. Replicas and hop distances are cached per rumor, so
  * create a new instance after the network changes.
  */
-export class ObstacleFinder {
+export class DeliveryObstacleFinder {
   private readonly engine: Engine;
   private readonly cache = new Map<string, { readonly holders: readonly number[]; readonly hops: HopDistances }>();
 
@@ -153,7 +153,7 @@ export class ObstacleFinder {
     return this.locate(missing).holders;
   }
 
-  find(missing: MissingRumor): readonly Obstacle[] {
+  find(missing: MissingRumor): readonly DeliveryObstacle[] {
     const state = this.engine.state(missing.node);
     if (state === 'down') return [{ kind: 'node-down' }];
     if (state === 'paused') return [{ kind: 'node-paused' }];
@@ -165,7 +165,7 @@ export class ObstacleFinder {
         ? this.findBoundaryFailures(missing.node)
         : this.findAdjacentFailures(missing.node, hops.byNode);
     if (distance === 1) return this.findAdjacentObstacles(missing.node, hops.byNode);
-    const inFlight: Obstacle = { kind: 'in-flight', hops: distance };
+    const inFlight: DeliveryObstacle = { kind: 'in-flight', hops: distance };
     return [inFlight, ...this.findLossyLinks(missing.node, hops.byNode)].slice(0, MAX_OBSTACLES);
   }
 
@@ -186,10 +186,10 @@ export class ObstacleFinder {
   }
 
   /** Finds the set of nodes that can still reach `node`, and returns the failed links that lead into that set. */
-  private findBoundaryFailures(node: number): readonly Obstacle[] {
+  private findBoundaryFailures(node: number): readonly DeliveryObstacle[] {
     const { engine } = this;
     const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isLinkDown(from, to));
-    const failures: Obstacle[] = [];
+    const failures: DeliveryObstacle[] = [];
     const unavailableNodes = new Set<number>();
     for (
       let inside = 0, remaining = MAX_LINKS_VISITED;
@@ -219,8 +219,8 @@ export class ObstacleFinder {
    * Returns the failed links between `node` and those of its neighbors that have the rumor. This is the fallback for
    * networks with too many links to search completely.
    */
-  private findAdjacentFailures(node: number, hops: Int32Array): readonly Obstacle[] {
-    const failures: Obstacle[] = [];
+  private findAdjacentFailures(node: number, hops: Int32Array): readonly DeliveryObstacle[] {
+    const failures: DeliveryObstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
       if (hops[from] !== 0 || !this.isLinkDown(from, node)) continue;
       if (
@@ -233,10 +233,10 @@ export class ObstacleFinder {
   }
 
   /** Returns the obstacles to delivery in the case where one of the node's neighbors already has the rumor. */
-  private findAdjacentObstacles(node: number, hops: Int32Array): readonly Obstacle[] {
+  private findAdjacentObstacles(node: number, hops: Int32Array): readonly DeliveryObstacle[] {
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
-      (from): Obstacle => ({ kind: 'waiting', from, to: node, dueInMs: this.nextAntiEntropy(from, node) }),
+      (from): DeliveryObstacle => ({ kind: 'waiting', from, to: node, dueInMs: this.nextAntiEntropy(from, node) }),
     );
     return [...this.findLossyLinks(node, hops), ...waiting].slice(0, MAX_OBSTACLES);
   }
@@ -245,8 +245,8 @@ export class ObstacleFinder {
    * Returns the node's lossy links. Both directions matter, because either the rumor or the Status that requests it can
    * be lost.
    */
-  private findLossyLinks(node: number, hops: Int32Array): Obstacle[] {
-    const lossy: Obstacle[] = [];
+  private findLossyLinks(node: number, hops: Int32Array): DeliveryObstacle[] {
+    const lossy: DeliveryObstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
       if ((hops[from] ?? -1) < 0) continue;
       for (const sender of [from, node]) {
@@ -319,7 +319,7 @@ function hopsFrom(
   const hops = new Int32Array(engine.names.length).fill(-1);
   const queue = [...starts];
   for (const start of starts) hops[start] = 0;
-  const { up } = countNetwork(engine);
+  const { up } = countNodesAndLinks(engine);
   for (let read = 0, walked = 0; read < queue.length && queue.length < up; read++) {
     const node = queue[read] as number;
     for (const next of engine.neighbors(node)) {
@@ -332,13 +332,13 @@ function hopsFrom(
   return { byNode: hops, isComplete: true };
 }
 
-export type NameOf = (node: number) => string;
+export type NodeNameLookup = (node: number) => string;
 
 export function formatRumors(origin: string, first: number, last: number): string {
   return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} from ${origin}`;
 }
 
-export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
+export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLookup): string {
   switch (obstacle.kind) {
     case 'node-down':
       return 'the node is down until it is restarted';

@@ -89,7 +89,7 @@ export interface Result {
 }
 
 /** The violations and machine load that `RunMonitor` observed during a run. */
-export interface Observations {
+export interface RunObservations {
   readonly violations: readonly Violation[];
   readonly checked: Iterable<readonly [TrafficRequirement, number]>;
   /** The load on the machine. Undefined for runs in virtual time. */
@@ -110,7 +110,7 @@ const MAX_EVIDENCE_BYTES = 256;
  */
 export function computeResult(
   assertionResults: readonly AssertionResult[],
-  observations: Observations | undefined,
+  observations: RunObservations | undefined,
   failures: readonly string[] = [],
   crashes: readonly string[] = [],
 ): Result {

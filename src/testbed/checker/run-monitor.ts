@@ -1,4 +1,4 @@
-// Connects the observers of a run to its engine, and collects their findings as `Observations` for result.ts.
+// Connects the observers of a run to its engine, and collects their findings as `RunObservations` for result.ts.
 //
 // The lifecycle is `attach` (before the first datagram), `start` (after the network has started), any number of calls
 // to `observations`, and `close`.
@@ -14,7 +14,7 @@ import type { Time } from '../engines/time.js';
 import type { Course } from '../scenario/courses/course.js';
 import { type Links, toTopology } from '../scenario/topology/links.js';
 import { FloodDetector, MachineMonitor, SAMPLE_INTERVAL_MS } from './machine/machine-monitor.js';
-import { describeViolation, type Observations } from './result.js';
+import { describeViolation, type RunObservations } from './result.js';
 import type { DetectedViolation } from './traffic/checker-state.js';
 import { RecentOutput, TrafficChecker } from './traffic/traffic-checker.js';
 
@@ -102,7 +102,7 @@ export class RunMonitor {
   }
 
   /** Returns everything observed so far, or undefined if checking is disabled. */
-  async observations(): Promise<Observations | undefined> {
+  async observations(): Promise<RunObservations | undefined> {
     if (this.options === undefined) return undefined;
     const nameOf = (node: number): string => (this.nodes as ObservedNodeInfo).nameOf(node);
     const { floods } = this.floodDetector;

@@ -194,11 +194,11 @@ export const CONTAINER_SECURITY = {
  * Memory request and limit for a node container. An idle node uses 52 MiB. If the limit is below 2 GiB, the node
  * retains fewer messages so that it stays within the limit.
  */
-export const NODE_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
+export const NODE_CONTAINER_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
 
 export const CONTAINER_RESOURCES = {
-  requests: { cpu: '20m', memory: NODE_MEMORY.request },
-  limits: { memory: NODE_MEMORY.limit },
+  requests: { cpu: '20m', memory: NODE_CONTAINER_MEMORY.request },
+  limits: { memory: NODE_CONTAINER_MEMORY.limit },
 };
 
 /** Environment variables of a container, which override the defaults of the image. */
@@ -369,7 +369,7 @@ function sharedServiceConfig(scenario: Scenario, options: PublishedOptions): obj
     tmpfs: ['/tmp'], // Stores the temporary log and keys of a run.
     cap_drop: ['ALL'],
     security_opt: ['no-new-privileges:true'],
-    mem_limit: NODE_MEMORY.limit.toLowerCase().replace('i', ''),
+    mem_limit: NODE_CONTAINER_MEMORY.limit.toLowerCase().replace('i', ''),
     ...(!options.isInsecure && { volumes: [`${CERTIFICATE_VOLUME}:${NODE_IMAGE.certificates}`] }),
   };
 }

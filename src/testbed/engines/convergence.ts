@@ -123,7 +123,7 @@ export function makeConvergenceCheck(
   target: ConvergenceTarget,
   isIncluded: typeof isRunning = isRunning,
 ): () => boolean {
-  return makeAllIndexesCheck(
+  return createTrueForAllIndexesCheck(
     () => engine.names.length,
     (node) => !isIncluded(engine, node) || !target.isMissingAt(node),
   );
@@ -133,7 +133,10 @@ export function makeConvergenceCheck(
  * Returns a function that reports whether `predicate` is true for all indexes below `count()`. Repeated calls are cheap
  * because each call resumes at the index that failed in the previous call.
  */
-export function makeAllIndexesCheck(count: () => number, predicate: (index: number) => boolean): () => boolean {
+export function createTrueForAllIndexesCheck(
+  count: () => number,
+  predicate: (index: number) => boolean,
+): () => boolean {
   let index = 0;
   return () => {
     const all = count();

@@ -131,7 +131,7 @@ export interface Engine {
 }
 
 /** Returns the numbers of nodes and links, scanning all nodes if the engine does not maintain counts. */
-export function countNetwork(engine: Engine): NetworkCounts {
+export function countNodesAndLinks(engine: Engine): NetworkCounts {
   if (engine.counts !== undefined) return engine.counts;
   let [nodes, up, ends] = [0, 0, 0];
   for (let node = 0; node < engine.names.length; node++) {
@@ -150,7 +150,7 @@ export function selfLinkError(name: string): PeersterError {
 }
 
 /** Returns the error for a request to restart a killed process with its in-memory state intact. */
-export function memoryLostError(name: string): PeersterError {
+export function cannotKeepStateError(name: string): PeersterError {
   const reason = 'a killed process loses its in-memory state';
   return apiError(
     'UNSUPPORTED',

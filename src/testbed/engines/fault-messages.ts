@@ -36,13 +36,13 @@ export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs
   return {
     id,
     selection: toLinkSelectionMessage(on),
-    kind: toKindMessage(fault),
+    kind: toFaultKindMessage(fault),
     duration: remainingMs === undefined ? undefined : toDuration(remainingMs),
     description: `${describeFault(fault)} ${describeLinks(on)}`,
   };
 }
 
-export function toKindMessage(fault: Fault): Message['kind'] {
+export function toFaultKindMessage(fault: Fault): Message['kind'] {
   const numbers = Object.entries(faultFields(fault)).map(([name, { unit }]) => {
     const value = fault[name as keyof Fault] as unknown as number;
     return [name, unit === 'ms' ? toDuration(value) : unit === 'bytes' ? BigInt(value) : value] as const;
@@ -53,7 +53,7 @@ export function toKindMessage(fault: Fault): Message['kind'] {
 }
 
 /** Names of the protobuf fault fields that have the type Duration. */
-export const FAULT_DURATIONS: readonly string[] = FAULT_NAMES.flatMap((kind) => {
+export const FAULT_DURATION_FIELDS: readonly string[] = FAULT_NAMES.flatMap((kind) => {
   const { fields = {}, distributions = { [kind]: { fields } } } = faultDefinition({ kind });
   return Object.entries(distributions).flatMap(([name, each]) => durationsOf(name, each.fields));
 });

@@ -17,7 +17,7 @@ import type { Digest } from './digest.js';
 import type { Engine } from './engine.js';
 import type { TrafficObserverFactory } from './network-observer.js';
 import type { ProgramStarter, StepObserver } from './stdio-protocol.js';
-import type { EventLoop, SlicingOptions } from './time-slicing.js';
+import type { EventLoop, TimeSlicingOptions } from './time-slicing.js';
 
 /** Per-step checks and recording for an emulated network. */
 interface AuditOptions {
@@ -100,7 +100,7 @@ export interface EngineOptions {
    */
   readonly dataDirectory?: string | undefined;
   /** Time slicing and cancellation of the network's startup. A canceled startup releases all resources. */
-  readonly setUp?: SlicingOptions | undefined;
+  readonly setUp?: TimeSlicingOptions | undefined;
 }
 
 /**

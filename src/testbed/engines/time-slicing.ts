@@ -5,7 +5,7 @@ import type { BuildProgress, Incremental } from '../scenario/topology/incrementa
 /** Duration of one slice of work, in milliseconds. */
 const SLICE_MS = 20;
 
-export interface SlicingOptions {
+export interface TimeSlicingOptions {
   /** Cancels the work when aborted. */
   readonly signal?: AbortSignal | undefined;
   /** Called with the progress after each slice except the last. */
@@ -17,9 +17,9 @@ export interface SlicingOptions {
  * Runs incremental work in slices, yielding to the event loop between slices. Rejects if the work throws or the signal
  * aborts.
  */
-export async function runInSlices<Result>(
+export async function runInTimeSlices<Result>(
   work: Incremental<Result>,
-  { signal, onProgress, loop = EVENT_LOOP }: SlicingOptions = {},
+  { signal, onProgress, loop = EVENT_LOOP }: TimeSlicingOptions = {},
 ): Promise<Result> {
   for (;;) {
     signal?.throwIfAborted();

@@ -17,8 +17,8 @@ import {
   parseClientCommand,
   parseNodeCommand,
 } from '../scenario/programs/commands.js';
-import { courseOf, type ExternalProgram } from '../scenario/programs/external-program.js';
-import { programFailed, type SupervisorClient } from '../supervisor/process-handle.js';
+import { courseOfProgram, type ExternalProgram } from '../scenario/programs/external-program.js';
+import { programFailedError, type SupervisorClient } from '../supervisor/process-handle.js';
 import {
   arePortsFree,
   ExternalPrograms,
@@ -120,7 +120,7 @@ function argvOf(
   gossip: number,
   ui: number,
 ): readonly string[] {
-  const template = parseNodeCommand(program.node, courseOf(program).programs);
+  const template = parseNodeCommand(program.node, courseOfProgram(program).programs);
   if (strategy.isSimple && !template.has('simple'))
     throw new PeersterError(
       'UNSUPPORTED',
@@ -191,7 +191,7 @@ class ExternalInstance extends SupervisedInstance {
     const launchOptions = launchOptionsFor(program, directory);
     const limits = { ...launchOptions.limits, output: MAX_CLIENT_OUTPUT_BYTES };
     const exit = await this.supervisor.runClient({ argv, ...launchOptions, limits }, program.limits.client);
-    if (exit.status !== 0) throw programFailed(`the client for ${name} (${argv[0]}) failed`, exit);
+    if (exit.status !== 0) throw programFailedError(`the client for ${name} (${argv[0]}) failed`, exit);
   }
 
   /**
@@ -224,7 +224,7 @@ class ExternalInstance extends SupervisedInstance {
     const stray =
       port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;
     const explanation = `the client exited successfully, but ${missing}${stray}`;
-    return programFailed(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
+    return programFailedError(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
   }
 
   private argumentsOf(call: ClientCall): readonly string[] {

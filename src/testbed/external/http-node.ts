@@ -11,7 +11,7 @@ import type { ExternalNodeInit } from '../engines/external-node.js';
 import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/self-reported-state.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
-import { programFailed } from '../supervisor/process-handle.js';
+import { programFailedError } from '../supervisor/process-handle.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 /** Minimum interval between polls of a node's processed messages, in milliseconds. */
@@ -136,7 +136,8 @@ export class HttpInstance extends SupervisedInstance {
     const response = await this.call('/registry/messages');
     const messages = parseMessages(response);
     const explanation = `the response to /registry/messages is not a list of messages: ${response.slice(0, 100)}`;
-    if (messages === undefined) throw programFailed(this.name, { reason: explanation, lines: await this.printed() });
+    if (messages === undefined)
+      throw programFailedError(this.name, { reason: explanation, lines: await this.printed() });
     this.processed.addProcessed(messages, this.init.time.now);
   }
 
@@ -177,7 +178,7 @@ export class HttpInstance extends SupervisedInstance {
       const unanswered = `no response to ${path}`;
       const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
       const explanation = hasTimedOut ? `${unanswered} within ${timeout / 1_000} s` : reason;
-      throw programFailed(this.name, { reason: explanation, lines, timedOut: hasTimedOut });
+      throw programFailedError(this.name, { reason: explanation, lines, timedOut: hasTimedOut });
     }
   }
 }

@@ -20,7 +20,7 @@ import type { NodeInit } from '../engines/sockets/node-instance.js';
 import { findBroadcastNumbers } from '../scenario/courses/maelstrom.js';
 import { parseMessagesCommand } from '../scenario/programs/commands.js';
 import type { ExternalProgram } from '../scenario/programs/external-program.js';
-import { makePipes, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
+import { makePipes, type ProcessHandle, programFailedError } from '../supervisor/process-handle.js';
 import { LineSplitter } from '../supervisor/supervised-process.js';
 import { type ExternalPrograms, launchOptionsFor } from './build/external-programs.js';
 import { SupervisedInstance } from './supervised-instance.js';
@@ -142,7 +142,7 @@ export class MaelstromInstance extends SupervisedInstance {
     );
     if ((await Promise.race([acknowledged.then(() => id), this.ended, timeoutElapsed])) !== undefined) return id;
     const explanation = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
-    throw programFailed(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
+    throw programFailedError(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
   }
 
   supports(): boolean {

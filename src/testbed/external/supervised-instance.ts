@@ -6,7 +6,7 @@ import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
 import { ExternalNode, type ExternalNodeInit } from '../engines/external-node.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
-import { nodeExitedError, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
+import { nodeExitedError, type ProcessHandle, programFailedError } from '../supervisor/process-handle.js';
 import type { OutputLine } from '../supervisor/protocol.js';
 
 /**
@@ -66,9 +66,9 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
       const outcome = await Promise.race([isReady, process.exited, late]);
       if (outcome === 'late') {
         const exit = { reason: describeMissing(), lines: await process.output(), timedOut: true };
-        throw programFailed(`${this.name} was not ready after ${timeout / 1_000} s`, exit);
+        throw programFailedError(`${this.name} was not ready after ${timeout / 1_000} s`, exit);
       }
-      if (outcome !== undefined) throw programFailed(`${this.name} exited before it was ready`, outcome);
+      if (outcome !== undefined) throw programFailedError(`${this.name} exited before it was ready`, outcome);
     } catch (error) {
       await process.kill();
       throw error;

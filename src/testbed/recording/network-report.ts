@@ -139,7 +139,7 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
     rumors: rumors.length,
     order: recorder.countsArrivals ? 'any' : undefined,
     deliveries,
-    coverage: COVERAGE_FRACTIONS.map((fraction) => ({ fraction, ms: timeToFraction(ages, fraction, expected) })),
+    coverage: COVERAGE_FRACTIONS.map((fraction) => ({ fraction, ms: timeToReachCoverage(ages, fraction, expected) })),
     ...times,
     curve: coverageCurve(ages, expected),
     residue: expected === 0 ? 0 : 1 - ages.length / expected,
@@ -219,7 +219,7 @@ function propagationQuantiles(times: readonly number[]): NetworkReport['propagat
  *
  * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
  */
-export function timeToFraction(ages: ArrayLike<number>, fraction: number, expected: number): number | undefined {
+export function timeToReachCoverage(ages: ArrayLike<number>, fraction: number, expected: number): number | undefined {
   return expected === 0 ? undefined : ages[Math.max(1, Math.ceil(fraction * expected)) - 1];
 }
 

@@ -7,9 +7,9 @@ import type { Scenario } from '../scenario/scenario.js';
 import type { ChartData } from './chart-data.js';
 import { formatValue } from './format.js';
 import {
-  appendUnreachedCount,
   getMetric,
   maxDeliveryLatency,
+  noteRunsThatMissedMilestone,
   type ScenarioRuns,
   type SummaryMetric,
 } from './results.js';
@@ -83,7 +83,7 @@ function markBest(numbers: readonly (readonly number[])[], measure: ComparisonMe
   const isDecided = texts.some((text) => text !== best);
   return all.map((over, strategy) => ({
     distribution: over,
-    text: appendUnreachedCount(texts[strategy] as string, numbers[strategy] as readonly number[]),
+    text: noteRunsThatMissedMilestone(texts[strategy] as string, numbers[strategy] as readonly number[]),
     isBest: isDecided && texts[strategy] === best,
   }));
 }

@@ -185,7 +185,7 @@ function distributionOf(values: readonly number[]): Summary['metrics'][SummaryMe
  * Appends a note to a formatted median if some runs never reached the measured milestone, for example full coverage.
  * The note gives the number of such runs.
  */
-export function appendUnreachedCount(median: string, values: readonly number[]): string {
+export function noteRunsThatMissedMilestone(median: string, values: readonly number[]): string {
   const never = values.filter((value) => value === Number.POSITIVE_INFINITY).length;
   return never === 0 || median === 'never' ? median : `${median} (not reached in ${never} of ${values.length} runs)`;
 }

@@ -13,7 +13,7 @@ const RECOMMENDED_NODE_BYTES = 8_000;
  * Throws INVALID_SETTING if the emulated nodes would nearly fill the heap. Such a run would be slow and might run out
  * of memory only after several minutes.
  */
-export function checkHeap(nodes: number, limit: number = getHeapStatistics().heap_size_limit): void {
+export function checkNodesFitInHeap(nodes: number, limit: number = getHeapStatistics().heap_size_limit): void {
   if (nodes * MIN_NODE_BYTES <= limit) return;
   const megabytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
   throw invalidSetting(

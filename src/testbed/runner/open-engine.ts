@@ -4,12 +4,12 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { StdioNodeSupport } from '../engines/emulated/stdio-manager.js';
 import type { Engine } from '../engines/engine.js';
 import type { EngineOptions } from '../engines/options.js';
-import { runInSlices } from '../engines/time-slicing.js';
+import { runInTimeSlices } from '../engines/time-slicing.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkEngine, checkSameProtocol } from '../scenario/programs/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
-import { checkHeap } from './check-heap.js';
+import { checkNodesFitInHeap } from './check-heap.js';
 
 type EngineFactory = (options: EngineOptions) => Engine | Promise<Engine>;
 
@@ -18,10 +18,10 @@ const ENGINE_LOADERS: Readonly<Record<EngineKind, () => Promise<EngineFactory>>>
   emulated: async () => {
     const { EmulatedEngine } = await import('../engines/emulated/emulated-engine.js');
     return async (options) => {
-      checkHeap(options.nodes.length);
+      checkNodesFitInHeap(options.nodes.length);
       const programs = hasExternalNodes(options) ? await openStdioNodes(options) : undefined;
       try {
-        return await runInSlices(EmulatedEngine.openIncrementally({ ...options, ...programs }), options.setUp);
+        return await runInTimeSlices(EmulatedEngine.openIncrementally({ ...options, ...programs }), options.setUp);
       } catch (error) {
         await programs?.closePrograms();
         throw error;

@@ -9,10 +9,10 @@ import { ConvergenceTarget } from '../engines/convergence.js';
 import type { Engine } from '../engines/engine.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { EngineOptions } from '../engines/options.js';
-import { runInSlices } from '../engines/time-slicing.js';
+import { runInTimeSlices } from '../engines/time-slicing.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
 import { CustomMetricCollector } from '../recording/custom-metrics.js';
-import { checkAttached, checkProtocols } from '../scenario/checks/scenario.js';
+import { checkAttachedScenario, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import { PerLinkBehavior } from '../scenario/links/per-link-behavior.js';
@@ -72,8 +72,8 @@ export async function openNetwork(
 ): Promise<ScenarioRunner> {
   const scenario = await withRecipes(given);
   const random = new Random(seed);
-  const schedule = await runInSlices(planScenario(scenario, random), options.setUp);
-  const links = await runInSlices(
+  const schedule = await runInTimeSlices(planScenario(scenario, random), options.setUp);
+  const links = await runInTimeSlices(
     resolveLinksIncrementally(schedule.topology, scenario.nodes, random.fork('topology')),
     options.setUp,
   );
@@ -85,7 +85,7 @@ export async function openNetwork(
     (failure) => (firstFailure.error ??= failure),
   );
   if (kind === 'emulated' && strategy.isSimple === true) checkSimpleModeLinks(links);
-  if (kind === 'attached') checkAttached({ ...scenario, timeline: schedule.entries });
+  if (kind === 'attached') checkAttachedScenario({ ...scenario, timeline: schedule.entries });
   const observers = await createObservers(
     { ...scenario, engine: kind },
     factories,

@@ -35,7 +35,7 @@ interface RunAllOptions {
 /**
  * Runs a scenario repeatedly and summarizes the runs. Propagates errors from `openNetwork` and `ScenarioRunner.run`.
  */
-export async function runAll(scenario: Scenario, options: RunAllOptions): Promise<ScenarioRuns> {
+export async function runScenarioRepeatedly(scenario: Scenario, options: RunAllOptions): Promise<ScenarioRuns> {
   const runs = (await runWithPrograms(scenario, options)) as ScenarioRuns['runs'];
   const rate = passRateOf(runs.map(({ result }) => result.outcome));
   return { engine: options.engine, runs, passRate: rate, summary: summarize(runs) };

@@ -22,7 +22,7 @@ import { minimumDelay } from '../scenario/faults/fault.js';
 import { minimumPerLinkDelay } from '../scenario/links/per-link-behavior.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import { courseOfNetwork } from '../scenario/programs/external-program.js';
-import { latestEnd, type Scenario } from '../scenario/scenario.js';
+import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
 import type { Links } from '../scenario/topology/links.js';
@@ -153,7 +153,7 @@ export class ScenarioRunner {
     if (this.timeline.exitedNodes().length === 0) {
       this.restartRecording(); // Discard anything that external programs published during the warm-up.
       this.startSchedule();
-      const limit = latestEnd(scenario);
+      const limit = latestEndTimeMs(scenario);
       await engine.time.until(() => this.isFinished(shouldStop, limit), limit, signal);
       signal?.throwIfAborted();
     }

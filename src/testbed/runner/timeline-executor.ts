@@ -61,7 +61,10 @@ export class TimelineExecutor {
    * Validates and resolves a timeline, and reserves the IDs of its faults. Throws INVALID_REQUEST if an entry conflicts
    * with the state that the network will have at that time.
    */
-  plan(entries: readonly TimelineEntry[], initial = currentState(this.engine, this.faults)): readonly TimelineEntry[] {
+  plan(
+    entries: readonly TimelineEntry[],
+    initial = currentNetworkState(this.engine, this.faults),
+  ): readonly TimelineEntry[] {
     const planned = planTimeline(entries, initial);
     const faults = planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []));
     for (const fault of faults) this.engine.checkFault?.(fault);
@@ -102,7 +105,7 @@ export class TimelineExecutor {
    * the scenario's author could not have anticipated the exits.
    */
   scheduleScenario(entries: readonly TimelineEntry[], startTime: number): void {
-    const initial = currentState(this.engine, this.faults);
+    const initial = currentNetworkState(this.engine, this.faults);
     const state = (name: string) =>
       initial.state(name) === 'down' && this.hasExited(this.find(name)) ? 'up' : initial.state(name);
     this.scheduleTimeline(entries, startTime, { ...initial, state });
@@ -151,7 +154,7 @@ export class TimelineExecutor {
     const isHealOfSome = action.do === 'heal' && action.ids.length > 0;
     if (isHealOfSome || (action.do === 'fault' && action.duration === undefined)) return void this.execute(action);
     try {
-      const [first, end] = this.plan([{ at: 0, action }], currentState(this.engine, this.faults, now));
+      const [first, end] = this.plan([{ at: 0, action }], currentNetworkState(this.engine, this.faults, now));
       void this.execute((first as TimelineEntry).action);
       if (end !== undefined) this.scheduleExactly(now + end.at, () => void this.execute(end.action), 'before commands');
     } catch (error) {
@@ -261,7 +264,7 @@ export class TimelineExecutor {
  *
  * @param start Selects the random sequence, so that separately planned commands choose different random nodes.
  */
-export function currentState(engine: Engine, faults: ActiveFaults, start = 0): InitialState {
+export function currentNetworkState(engine: Engine, faults: ActiveFaults, start = 0): InitialState {
   const numberOf = (name: string) => engine.find(name);
   return {
     random: new Random(engine.seed).fork(`timeline from ${start}`),

@@ -5,7 +5,7 @@
 // delivery deadline, bounds on a metric, or both.
 
 import { formatPercent } from '../../core/format.js';
-import type { KindDefinition, KindFields, KindValues } from './kinds.js';
+import type { DefinedFieldValues, FieldDefinitions, KindDefinition } from './kinds.js';
 import type { NodePatterns } from './node-patterns.js';
 
 /**
@@ -19,7 +19,7 @@ export interface DeliveryDeadline {
   readonly by?: number | undefined;
 }
 
-interface AssertionDefinition<F = KindFields, V = object> extends KindDefinition<F, V> {
+interface AssertionDefinition<F = FieldDefinitions, V = object> extends KindDefinition<F, V> {
   /**
    * Returns the deliveries that the assertion requires. If the assertion sets bounds on a fraction, returns the
    * deliveries that count toward that fraction.
@@ -27,9 +27,9 @@ interface AssertionDefinition<F = KindFields, V = object> extends KindDefinition
   deadline?(value: V): DeliveryDeadline;
 }
 
-function define<const F extends KindFields>(
-  definition: AssertionDefinition<F, KindValues<F>>,
-): AssertionDefinition<F, KindValues<F>> {
+function define<const F extends FieldDefinitions>(
+  definition: AssertionDefinition<F, DefinedFieldValues<F>>,
+): AssertionDefinition<F, DefinedFieldValues<F>> {
   return definition;
 }
 
@@ -174,7 +174,7 @@ export const ASSERTION_KINDS = {
 type Definitions = typeof ASSERTION_KINDS;
 /** A condition that a run must satisfy, for example `{ kind: 'converged', by: 5_000 }`. */
 export type Assertion = {
-  readonly [K in keyof Definitions]: { readonly kind: K } & KindValues<Definitions[K]['fields']>;
+  readonly [K in keyof Definitions]: { readonly kind: K } & DefinedFieldValues<Definitions[K]['fields']>;
 }[keyof Definitions];
 
 /** An assertion that sets bounds on a metric. */

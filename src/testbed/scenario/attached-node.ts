@@ -13,7 +13,10 @@ export interface AttachedNode {
 }
 
 /** Returns copies of the nodes with `map` applied to their credential paths. */
-export function mapCredentials(nodes: readonly AttachedNode[], map: (path: string) => string): readonly AttachedNode[] {
+export function mapCredentialPaths(
+  nodes: readonly AttachedNode[],
+  map: (path: string) => string,
+): readonly AttachedNode[] {
   return nodes.map((node) => ({
     ...node,
     tls: node.tls && map(node.tls),

@@ -1,4 +1,4 @@
-import { defaultsOf, type KindFields, type KindValues } from './kinds.js';
+import { type DefinedFieldValues, defaultFieldValues, type FieldDefinitions } from './kinds.js';
 
 export const DISK_FIELDS = {
   syncLatency: { unit: 'durations', description: 'Duration of a disk sync.', default: { min: 1, max: 1 } },
@@ -23,10 +23,10 @@ export const DISK_FIELDS = {
       'Disk capacity. A node with a full disk cannot publish. After 10 s or a restart, the free space is reset to this value. Default: unlimited.',
     default: Number.POSITIVE_INFINITY,
   },
-} as const satisfies KindFields;
+} as const satisfies FieldDefinitions;
 
 /** The latency, capacity and failure probabilities of the disks of emulated nodes. */
-export type DiskBehavior = KindValues<typeof DISK_FIELDS>;
+export type DiskBehavior = DefinedFieldValues<typeof DISK_FIELDS>;
 
 /** A disk with unlimited capacity that never fails. */
-export const RELIABLE_DISK = defaultsOf(DISK_FIELDS) as DiskBehavior;
+export const RELIABLE_DISK = defaultFieldValues(DISK_FIELDS) as DiskBehavior;

@@ -23,7 +23,7 @@ export type DurationDistribution =
   | { readonly distribution: 'pareto'; readonly min: number; readonly shape: number };
 
 /** Maps the name of each unit to the type of a field with that unit. */
-export interface UnitValues {
+export interface ValueTypeByUnit {
   /** A fraction or probability from 0 to 1. */
   readonly fraction: number;
   /** A link delay in milliseconds, with microsecond precision. */
@@ -62,36 +62,36 @@ export interface UnitValues {
   readonly text: string;
 }
 
-type Unit = keyof UnitValues;
+type Unit = keyof ValueTypeByUnit;
 
 /**
  * The definition of one field of a fault, assertion or action. A field must be specified unless it has a default value
  * or is marked as optional.
  */
-export interface KindField<U extends Unit = Unit> {
+export interface FieldDefinition<U extends Unit = Unit> {
   readonly unit: U;
   readonly description: string;
-  readonly default?: UnitValues[U];
+  readonly default?: ValueTypeByUnit[U];
   readonly isOptional?: true;
   /** Minimum allowed value. Defaults to 0. */
   readonly min?: number;
 }
 
-export type KindFields = Readonly<Record<string, KindField>>;
+export type FieldDefinitions = Readonly<Record<string, FieldDefinition>>;
 type Optional = { readonly isOptional: true };
-export type KindValues<F extends KindFields> = {
-  readonly [N in keyof F as F[N] extends Optional ? never : N]: UnitValues[F[N]['unit']];
-} & { readonly [N in keyof F as F[N] extends Optional ? N : never]?: UnitValues[F[N]['unit']] | undefined };
+export type DefinedFieldValues<F extends FieldDefinitions> = {
+  readonly [N in keyof F as F[N] extends Optional ? never : N]: ValueTypeByUnit[F[N]['unit']];
+} & { readonly [N in keyof F as F[N] extends Optional ? N : never]?: ValueTypeByUnit[F[N]['unit']] | undefined };
 
 /** Returns an object that maps each field name to the field's default value. */
-export function defaultsOf<F extends KindFields>(fields: F): Partial<KindValues<F>> {
+export function defaultFieldValues<F extends FieldDefinitions>(fields: F): Partial<DefinedFieldValues<F>> {
   return Object.fromEntries(
     Object.entries(fields).map(([name, { default: defaultValue }]) => [name, defaultValue]),
-  ) as Partial<KindValues<F>>;
+  ) as Partial<DefinedFieldValues<F>>;
 }
 
 /** The fields and documentation of one kind of assertion or timeline action. */
-export interface KindDefinition<F = KindFields, V = object> {
+export interface KindDefinition<F = FieldDefinitions, V = object> {
   readonly fields: F;
   readonly description: string;
   /** Whether a network file can specify this kind by its name alone, without any fields. */
@@ -104,14 +104,17 @@ export interface KindDefinition<F = KindFields, V = object> {
  * Maximum value for each bounded unit. A delay of more than one hour is effectively a link failure. The byte and packet
  * limits exceed the capacity of any link.
  */
-export const MAX_BY_UNIT = { fraction: 1, ms: 3_600_000, bytes: 1e12, packets: 1e9 } as const;
+export const MAX_VALUE_BY_UNIT = { fraction: 1, ms: 3_600_000, bytes: 1e12, packets: 1e9 } as const;
 
 /**
  * Returns a description of the valid range, for example `a fraction between 0 and 1`, if the value is out of range.
  * Returns undefined if the value is valid or the unit has no bounds.
  */
-export function rangeProblem({ unit, min = 0 }: Pick<KindField, 'unit' | 'min'>, value: unknown): string | undefined {
-  const max = (MAX_BY_UNIT as Partial<Record<Unit, number>>)[unit];
+export function describeRangeIfViolated(
+  { unit, min = 0 }: Pick<FieldDefinition, 'unit' | 'min'>,
+  value: unknown,
+): string | undefined {
+  const max = (MAX_VALUE_BY_UNIT as Partial<Record<Unit, number>>)[unit];
   if (max === undefined || typeof value !== 'number') return undefined;
   const isWhole = unit === 'bytes' || unit === 'packets';
   if (value >= min && value <= max && (!isWhole || Number.isInteger(value))) return undefined;

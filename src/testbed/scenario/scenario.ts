@@ -92,7 +92,7 @@ export interface Scenario {
 }
 
 /** Returns the latest time at which a run can end, in milliseconds since the end of the warm-up. */
-export function latestEnd({ end }: Scenario): number {
+export function latestEndTimeMs({ end }: Scenario): number {
   return end.kind === 'at' ? end.ms : end.timeout;
 }
 

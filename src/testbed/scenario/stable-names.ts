@@ -26,7 +26,7 @@ const SEED_WORDS: Readonly<Record<string, string>> = {
  * Returns the name that represents a fault kind or field when random seeds are derived. It does not change if the kind
  * or field is renamed.
  */
-export function seedWord(name: string): string {
+export function stableSeedLabel(name: string): string {
   return SEED_WORDS[name] ?? name;
 }
 
@@ -58,7 +58,7 @@ export function stableNames(parts: readonly unknown[]): string[] {
 }
 
 function withSeedWords(name: string, value: unknown): unknown {
-  if (name === 'kind' && typeof value === 'string') return seedWord(value);
+  if (name === 'kind' && typeof value === 'string') return stableSeedLabel(value);
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   const prefix = 'distribution' in value ? `${String(value.distribution)}.` : '';
   const fields = Object.entries(value).map(([key, each]) => [SEED_WORDS[prefix + key] ?? key, each] as const);

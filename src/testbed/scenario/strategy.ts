@@ -61,7 +61,7 @@ export function mapStrategies(scenario: Scenario, toPath: (written: string) => s
 export function checkSettingsWithoutStrategy(scenario: Scenario): void {
   // Allow unused settings, because a flag can run the same file with a different strategy.
   if (scenario.strategy !== undefined) return;
-  for (const settings of settingsWithoutStrategy(scenario)) checkSettingsApply(settings, strategyOf(scenario));
+  for (const settings of settingsWithoutStrategy(scenario)) checkSettingsAffectStrategy(settings, strategyOf(scenario));
 }
 
 /** Returns the settings of all nodes that either have no explicit strategy or use only custom strategies. */
@@ -76,7 +76,7 @@ export function settingsWithoutStrategy(scenario: Scenario): Partial<Settings>[]
  * Throws INVALID_SETTING if a setting has no effect with the given strategy. For a custom strategy, the message
  * suggests using a strategy parameter instead.
  */
-export function checkSettingsApply(changes: Partial<Settings>, strategy: string): void {
+export function checkSettingsAffectStrategy(changes: Partial<Settings>, strategy: string): void {
   if (isStrategyName(strategy)) return validateStrategySettings(changes, strategy);
   const { path } = parseStrategyReference(strategy);
   const [idle] = findUnusedSettings(changes, [path]);

@@ -20,7 +20,7 @@ export type AddNote = (message: string) => void;
  * The Unix time that corresponds to time 0 of a run. All traces of a network file share this value, and the first trace
  * with Unix timestamps sets it.
  */
-export interface WallClock {
+export interface TraceTimeOrigin {
   /** Start time, in milliseconds since the Unix epoch. */
   start?: number;
 }

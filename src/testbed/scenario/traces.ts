@@ -8,8 +8,8 @@ import {
   parseNumberField,
   parseRows,
   type TextRow,
+  type TraceTimeOrigin,
   toLowercaseWords,
-  type WallClock,
 } from './text-rows.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
 import { checkTraceFormat } from './unsupported-formats.js';
@@ -36,7 +36,7 @@ function parseTraceRows(
   text: string,
   columns: readonly string[],
   addNote: AddNote = () => {},
-  clock: WallClock = {},
+  clock: TraceTimeOrigin = {},
 ): TraceRow[] {
   const rows = parseRows(text);
   checkTraceFormat(text, rows, ['time_s', ...columns].join(' '));
@@ -64,7 +64,7 @@ function parseTraceRows(
  * Converts Unix timestamps into offsets from the start of the first trace. Throws INVALID_REQUEST if this trace starts
  * before the first trace.
  */
-function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): TraceRow[] {
+function sinceStart(rows: TraceRow[], addNote: AddNote, clock: TraceTimeOrigin): TraceRow[] {
   const [first, ...others] = rows;
   const earliest = others.reduce((min, row) => (row.at < (min?.at ?? 0) ? row : min), first);
   if (earliest === undefined || earliest.at < MIN_UNIX_TIME_MS) return rows;
@@ -109,7 +109,7 @@ function readTime(row: TextRow, unit: string | undefined, advice: string): numbe
  *
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
-export function parseChurnTrace(text: string, addNote?: AddNote, clock?: WallClock): TimelineEntry[] {
+export function parseChurnTrace(text: string, addNote?: AddNote, clock?: TraceTimeOrigin): TimelineEntry[] {
   const states = new Map<string, TextRow>();
   const entries: TimelineEntry[] = [];
   let previous = 0;
@@ -150,7 +150,7 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
  *
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
-export function parsePositionTrace(text: string, addNote?: AddNote, clock?: WallClock): MovementPath[] {
+export function parsePositionTrace(text: string, addNote?: AddNote, clock?: TraceTimeOrigin): MovementPath[] {
   const paths = new Map<string, Waypoint[]>();
   for (const row of parseTraceRows(text, ['node', 'x', 'y'], addNote, clock)) {
     const [, node = ''] = row.fields;

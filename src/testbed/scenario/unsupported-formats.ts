@@ -73,7 +73,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
       first.line,
       `cannot split "${first.text}" into node names; replace "${sign}" with a space or a comma`,
     );
-  checkBrackets(rows);
+  rejectUnclosedBrackets(rows);
   const names = new Set(rows.flatMap(({ fields }) => fields.slice(0, 2)));
   const isList = (name: string): boolean => /,\S/.test(name) && name.split(',').some((part) => names.has(part));
   const list = rows.find(({ fields }) => fields.slice(0, 2).some(isList));
@@ -92,7 +92,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
 }
 
 /** Throws INVALID_REQUEST if one of the first two fields of a row has an unclosed bracket. */
-export function checkBrackets(rows: readonly TextRow[]): void {
+export function rejectUnclosedBrackets(rows: readonly TextRow[]): void {
   const open = rows.find(({ fields }) => fields.slice(0, 2).some((name) => /^[([{][^)\]}]*$/.test(name)));
   if (open !== undefined)
     throw lineError(

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { CallContext } from 'nice-grpc';
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
-import { apiError, type MessageBuilder } from '../../api/api-error.js';
+import { apiError, type ErrorMessageBuilder } from '../../api/api-error.js';
 import { toSearchMatch } from '../../api/messages/event-messages.js';
 import { paginate } from '../../api/messages/pages.js';
 import { encodeResumeToken } from '../../api/messages/resume-token.js';
@@ -30,11 +30,11 @@ import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
 import type { ParsedLine } from '../../node/logging/line-reader.js';
-import { resolveUnder } from '../../node/storage/blobs/file-store.js';
+import { resolvePathInDirectory } from '../../node/storage/blobs/file-store.js';
 import { sha256 } from '../../node/storage/blobs/sha256.js';
-import { openFile, resizePieces } from '../../node/storage/blobs/stored-file.js';
+import { openFile, splitStreamIntoPieces } from '../../node/storage/blobs/stored-file.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import { makePartialPath } from '../../node/storage/partial-files.js';
+import { makePartialFilePath } from '../../node/storage/partial-files.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
 
@@ -45,7 +45,7 @@ export function createExternalNodeService(
   onPublish: PublishListener,
 ): ServiceHandlers<typeof api.NodeServiceDefinition> {
   const files = new ExternalNodeFiles(node);
-  const unsupported = (reason: MessageBuilder) => () => {
+  const unsupported = (reason: ErrorMessageBuilder) => () => {
     throw apiError('UNSUPPORTED', (term) => `${node.name} is an external program and ${reason(term)}`);
   };
   return {
@@ -219,7 +219,7 @@ class ExternalNodeFiles {
     else if (first?.$case !== 'path')
       throw invalidRequest('the first request must contain either a file path, or a file name followed by data');
     const name = first.$case === 'name' ? sanitizeFileName(first.value) : first.value;
-    const file = await this.indexFile(await resolveUnder(shared, name), name);
+    const file = await this.indexFile(await resolvePathInDirectory(shared, name), name);
     if (file === undefined) throw new PeersterError('UNKNOWN_FILE', `file ${name} in ${shared} is missing or empty`);
     await this.node.callClient({ file: name });
     return { file };
@@ -240,7 +240,7 @@ class ExternalNodeFiles {
     let isEmpty = true;
     try {
       const content = (await openFile(path, name)).createReadStream();
-      for await (const chunk of resizePieces(content, CHUNK_BYTES)) isEmpty = indexer.add(chunk).length === 0;
+      for await (const chunk of splitStreamIntoPieces(content, CHUNK_BYTES)) isEmpty = indexer.add(chunk).length === 0;
     } catch (error) {
       if (!(error instanceof PeersterError) || !NOT_A_FILE.includes(error.code)) throw error;
     }
@@ -260,7 +260,7 @@ class ExternalNodeFiles {
   /** Writes a shared file atomically, by renaming a temporary file once it is complete. */
   private async writeShared(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     ensureDirectory(join(this.node.directory, '_SharedFiles'));
-    const partialPath = makePartialPath(this.node.directory);
+    const partialPath = makePartialFilePath(this.node.directory);
     try {
       await pipeline(Readable.from(pieces, { objectMode: false }), createWriteStream(partialPath));
       await rename(partialPath, path);

@@ -5,7 +5,7 @@ import { closeSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import { openLocked } from '../../node/storage/open-locked.js';
+import { openAndLockFile } from '../../node/storage/open-locked.js';
 import { removeAbandonedFiles, replaceFile, toDirectoryName } from '../../node/storage/partial-files.js';
 import type { NodeState } from '../scenario/scenario-node.js';
 
@@ -38,7 +38,7 @@ const LOCK_FILE = '.lock';
 export async function lockDataDirectory(directory: string): Promise<() => void> {
   try {
     ensureDirectory(directory, 0o700);
-    const fd = await openLocked(join(directory, LOCK_FILE));
+    const fd = await openAndLockFile(join(directory, LOCK_FILE));
     if (fd !== undefined) return () => closeSync(fd);
   } catch (error) {
     throw new PeersterError('DISK_FAILED', `cannot store networks in ${directory}: ${(error as Error).message}`);

@@ -11,7 +11,7 @@ import type { Random } from '../../core/protocol/random.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Result, Violation } from '../checker/result.js';
-import { countNetwork, type Engine } from '../engines/engine.js';
+import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import {
   readFaultKind,
   readLinkSelection,
@@ -21,8 +21,8 @@ import {
 } from '../engines/fault-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
-import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
-import type { KindDefinition, KindField } from '../scenario/kinds.js';
+import { type LinkFault, validateFaultDuration } from '../scenario/faults/fault.js';
+import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { HostedNetwork, TimedFault, TimelineCommand } from './hosted-network.js';
@@ -31,7 +31,7 @@ import { readNodePatterns } from './select-nodes.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {
   const { name, engine, network, createdAt, faults } = hosted;
-  const census = countNetwork(engine);
+  const census = countNodesAndLinks(engine);
   return {
     name,
     engine: stringToEnum(api.NetworkEngine, engine.kind),
@@ -104,7 +104,7 @@ export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> 
 
 function readFaultDuration(duration: Duration): number {
   const ms = readWholeMs(duration, 'duration');
-  const problem = durationProblem(ms);
+  const problem = validateFaultDuration(ms);
   if (problem !== undefined) throw invalidRequest(problem);
   return ms;
 }
@@ -215,7 +215,7 @@ function checkNewNode({ name, program }: api.NewNode): void {
 }
 
 /** Converters for action fields whose API form differs from their scenario form, keyed by the field's unit. */
-const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
+const READERS: Partial<Record<FieldDefinition['unit'], (value: never) => unknown>> = {
   nodes: readUnresolvedPatterns,
   ends: ({ a, b }: api.NetworkLink) => [a, b],
   ids: ({ ids }: api.HealAction) => ids,

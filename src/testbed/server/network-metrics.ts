@@ -5,7 +5,7 @@ import { type MetricsAddress, type MetricsServer, serveMetrics } from '../../api
 import type { CallObserver } from '../../api/rpc-method.js';
 import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.js';
 import { addProcessMetrics } from '../../node/metrics/node-metrics.js';
-import { countNetwork } from '../engines/engine.js';
+import { countNodesAndLinks } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
 
@@ -59,12 +59,14 @@ class NetworkMetrics {
         'state',
       ),
       () => [
-        ...this.sum(({ engine }) => countNetwork(engine).up, { state: 'up' }),
-        ...this.sum(({ engine }) => countNetwork(engine).nodes - countNetwork(engine).up, { state: 'down' }),
+        ...this.sum(({ engine }) => countNodesAndLinks(engine).up, { state: 'up' }),
+        ...this.sum(({ engine }) => countNodesAndLinks(engine).nodes - countNodesAndLinks(engine).up, {
+          state: 'down',
+        }),
       ],
     );
     metrics.gauge(describe('network_links', 'Number of links in all networks.'), () =>
-      this.sum(({ engine }) => countNetwork(engine).links),
+      this.sum(({ engine }) => countNodesAndLinks(engine).links),
     );
     for (const [name, help, field] of COUNTERS) metrics.counter(describe(name, help), () => this.count(field));
   }

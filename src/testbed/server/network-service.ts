@@ -4,7 +4,7 @@
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
-import { decodePercent, scheduleBeforeDeadline } from '../../api/call-context.js';
+import { decodePercentEncoding, scheduleBeforeDeadline } from '../../api/call-context.js';
 import { createHealthService } from '../../api/health-service.js';
 import { paginate } from '../../api/messages/pages.js';
 import { describeSettings } from '../../api/methods/describe-node.js';
@@ -39,11 +39,11 @@ import {
   listOutputLines,
   listRumors,
 } from './methods/queries.js';
-import { advance, awaitConverged, explainMissing, runUntil } from './methods/run-until.js';
+import { advance, awaitConverged, explainMissingRumors, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage, toTimelineCommand } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
 import { saveAfterCommand } from './persistence.js';
-import { policyForCall } from './program-messages.js';
+import { programPolicyForCall } from './program-messages.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { watchNetwork } from './watch-network.js';
 
@@ -84,7 +84,7 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
       return {};
     },
     addNodes: (request, call) =>
-      change(request, (hosted) => addNodes(hosted, request.nodes, policyForCall(call, hosted.programs))),
+      change(request, (hosted) => addNodes(hosted, request.nodes, programPolicyForCall(call, hosted.programs))),
     removeNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'remove', request.nodes)),
     crashNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'crash', request.nodes)),
     restartNodes: (request) => change(request, (hosted) => restartNodes(hosted, request.nodes, request.memory)),
@@ -117,7 +117,7 @@ function queryMethods(networks: NetworkRegistry, find: FindNetwork) {
     listLinks: (request) => listLinks(find(request), request),
     listFaults: (request, call) => listFaults(find(request), request, call),
     watchNetwork: (request, call) => watchNetwork(find(request), request, call),
-    explain: (request) => explainMissing(find(request), request.rumor),
+    explain: (request) => explainMissingRumors(find(request), request.rumor),
     listRumors: (request, call) => listRumors(find(request), request, call),
     getRumor: (request, call) => getRumor(find(request), request, call),
     listOutputLines: (request, call) => listOutputLines(find(request), request, call),
@@ -317,7 +317,7 @@ function findRoute(networks: NetworkRegistry, path: string, call: CallContext): 
 }
 
 function isForAllNodes({ metadata }: CallContext): boolean {
-  return decodePercent(metadata.get(NODE_METADATA_KEY) ?? '') === ALL_NODES;
+  return decodePercentEncoding(metadata.get(NODE_METADATA_KEY) ?? '') === ALL_NODES;
 }
 
 interface FoundNode {
@@ -326,7 +326,7 @@ interface FoundNode {
 }
 
 function findNetwork(networks: NetworkRegistry, { metadata }: CallContext): HostedNetwork {
-  return networks.find(decodePercent(metadata.get(NETWORK_METADATA_KEY) ?? ''));
+  return networks.find(decodePercentEncoding(metadata.get(NETWORK_METADATA_KEY) ?? ''));
 }
 
 /**
@@ -338,7 +338,10 @@ function findNode(networks: NetworkRegistry, call: CallContext): FoundNode {
   const { engine } = hosted;
   const name = call.metadata.get(NODE_METADATA_KEY);
   if (name !== undefined)
-    return { hosted, node: resolveNodeIndex(engine, engine.find(name) === undefined ? decodePercent(name) : name) };
+    return {
+      hosted,
+      node: resolveNodeIndex(engine, engine.find(name) === undefined ? decodePercentEncoding(name) : name),
+    };
   throw apiError(
     'INVALID_REQUEST',
     (term) =>

@@ -1,7 +1,7 @@
 // Stores the recent output lines of a network's nodes for ListOutputLines.
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
-import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
+import { LineFormatter, PRINTED_EVENT_KINDS } from '../../node/logging/line-formatter.js';
 import type { Engine } from '../engines/engine.js';
 
 /** Maximum number of output lines across all nodes of a network. A line can be as long as 8 KiB. */
@@ -51,7 +51,10 @@ export class OutputLineStore {
     this.count = Math.min(requested, Math.floor(maxLines / Math.max(1, engine.names.length)));
     const isEnabled = this.count > 0 && engine.kind !== 'processes';
     this.stop = isEnabled
-      ? engine.observe({ onEvent: (_at, ...event) => this.append(...event), wants: (kind) => PRINTED_KINDS.has(kind) })
+      ? engine.observe({
+          onEvent: (_at, ...event) => this.append(...event),
+          wants: (kind) => PRINTED_EVENT_KINDS.has(kind),
+        })
       : () => {};
   }
 

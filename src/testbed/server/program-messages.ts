@@ -9,7 +9,7 @@ import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
-import { withCourseCommands } from '../scenario/programs/commands.js';
+import { withDefaultCourseCommands } from '../scenario/programs/commands.js';
 import {
   DEFAULT_PROGRAM,
   DEFAULT_PROGRAM_LIMITS,
@@ -44,7 +44,7 @@ export const DEFAULT_PROGRAM_POLICY: ProgramPolicy = { allowsPrograms: false };
 /**
  * Returns the policy for one call. Running code requires the admin scope, because code has full access to the machine.
  */
-export function policyForCall(call: CallContext, policy: ProgramPolicy): ProgramPolicy {
+export function programPolicyForCall(call: CallContext, policy: ProgramPolicy): ProgramPolicy {
   return { ...policy, checkCaller: (action) => requireScope(call, 'admin', action) };
 }
 
@@ -69,7 +69,7 @@ export function readProgram(
     deliveryPattern,
     limits,
   } = message;
-  const commands = withCourseCommands({
+  const commands = withDefaultCourseCommands({
     directory: directory || undefined,
     build,
     node: node || undefined,

@@ -10,7 +10,7 @@ import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { Waiter } from '../../node/control/change-notifier.js';
-import { countNetwork, type Engine } from '../engines/engine.js';
+import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import { NO_NODE } from '../recording/recorder.js';
 import { DROP } from '../scenario/links/link-rule.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
@@ -175,14 +175,14 @@ class Aggregator {
     private readonly onFinished: () => void,
   ) {
     this.startedAt = engine.time.now;
-    this.upNodeCount = countNetwork(engine).up;
+    this.upNodeCount = countNodesAndLinks(engine).up;
     this.stopObserving = engine.observe({
       onPacket: (at, from, to, kind, bytes, delay) => this.totalsAt(at, from, to)?.packet(kind, bytes, delay === DROP),
       onAccepted: (at, node, _origin, _id, from) => this.countAccepted(this.totalsAt(at, node), from),
       onLinkChange: (at, a, b) => this.countChange(this.totalsAt(at, a, b)),
       onNodeChange: (at, node) => {
         this.countChange(this.totalsAt(at, node));
-        this.upNodeCount = countNetwork(engine).up;
+        this.upNodeCount = countNodesAndLinks(engine).up;
       },
     });
   }

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { readProcFile } from '../../node/proc-file.js';
 import { findBuiltProgram } from './built-program.js';
 import { SupervisorClient } from './process-handle.js';
-import { chownCommand, commandInSandbox, environmentInSandbox, findBubblewrap, isSystemRoot } from './sandbox.js';
+import { chownCommand, commandInSandbox, environmentInSandbox, findBubblewrap, isRealRootUser } from './sandbox.js';
 import { removeDirectory } from './supervisor.js';
 
 /**
@@ -98,7 +98,7 @@ export function sandboxUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return `the sandbox requires Linux, but this system is ${process.platform}`;
   const directory = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
   try {
-    if (isSystemRoot()) run(chownCommand(directory));
+    if (isRealRootUser()) run(chownCommand(directory));
     const sandbox = { network: 'shared', home: directory, readable: [] } as const;
     return explain(
       run(isolatedCommand(commandInSandbox(['true'], directory, sandbox, {})), environmentInSandbox(sandbox)),

@@ -279,7 +279,7 @@ type ExitSummary = Pick<ProcessExit, 'reason' | 'lines' | 'timedOut' | 'isKilled
  * Builds the PROGRAM_FAILED error for an external program, including the reason and the last output lines. The metadata
  * key `timedOut` is set if an overloaded machine may have caused the failure.
  */
-export function programFailed(
+export function programFailedError(
   name: string,
   exit: ExitSummary,
   metadata: PeersterError['metadata'] = {},
@@ -316,10 +316,10 @@ function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
 const LAST_OUTPUT_LABEL = '; last output:';
 
 /**
- * Splits a message from `programFailed` or `nodeExitedError` into its summary and its output lines. Use the result
+ * Splits a message from `programFailedError` or `nodeExitedError` into its summary and its output lines. Use the result
  * only for display.
  */
-export function splitFailure(message: string): { readonly title: string; readonly lines: readonly string[] } {
+export function splitFailureMessage(message: string): { readonly title: string; readonly lines: readonly string[] } {
   const [title = '', ...lines] = message.split('\n');
   return { title: title.replace(LAST_OUTPUT_LABEL, ''), lines };
 }

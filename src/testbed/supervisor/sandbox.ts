@@ -102,7 +102,7 @@ export function commandInSandbox(
       '/',
       '--',
     ],
-    ...(isSystemRoot() ? withoutPrivileges(statSync(directory).uid) : []),
+    ...(isRealRootUser() ? withoutPrivileges(statSync(directory).uid) : []),
     ...withLimits(argv, limits),
   ];
 }
@@ -122,7 +122,7 @@ function ancestorDirectories(paths: readonly string[]): readonly string[] {
 }
 
 /** Returns whether this process runs as the real root user, as opposed to root within a user namespace. */
-export function isSystemRoot(): boolean {
+export function isRealRootUser(): boolean {
   return process.getuid?.() === 0 && readProcFile('/proc/self/uid_map').trim().endsWith(' 4294967295');
 }
 
@@ -153,7 +153,7 @@ function withLimits(
 function isProcessLimitPerSandbox(): boolean {
   const [major = 0, minor = 0] = release().split('.').map(Number);
   const [neededMajor, neededMinor] = PER_NAMESPACE_LIMIT_KERNEL;
-  return isSystemRoot() || major > neededMajor || (major === neededMajor && minor >= neededMinor);
+  return isRealRootUser() || major > neededMajor || (major === neededMajor && minor >= neededMinor);
 }
 
 /** Start of a range of user IDs that systems do not assign to real users. */
@@ -170,7 +170,7 @@ export async function prepareSandbox(directory: string): Promise<void> {
   const { home } = sandboxOf(directory);
   ensureDirectory(home);
   const [command, ...args] = chownCommand(directory, home);
-  if (isSystemRoot()) await promisify(execFile)(command, args);
+  if (isRealRootUser()) await promisify(execFile)(command, args);
 }
 
 /** Returns the sandbox configuration for a directory that `prepareSandbox` has prepared. */

@@ -18,7 +18,7 @@ export function watchUsage(pid: number, { directory, sandbox, limits = {} }: Lau
       : new DiskWatch(sandbox === undefined ? [directory] : [directory, sandbox.home], disk);
   return () => {
     const tooMany = `exceeded the limit of ${processes} processes and threads`;
-    if (sandbox !== undefined && countInSandbox(pid) > processes) return tooMany;
+    if (sandbox !== undefined && countSandboxProcesses(pid) > processes) return tooMany;
     const tree = readProcessTree(pid);
     if (sum(tree.map(({ threads }) => threads)) > processes) return tooMany;
     if (sum(tree.map((each) => each.memory)) > memory) return `exceeded the memory limit of ${memory} bytes`;
@@ -135,7 +135,7 @@ export function readProcessTree(pid: number): readonly ProcessUsage[] {
  * Counts the processes in a sandbox, including the two bubblewrap processes. This function lists the sandbox's own
  * /proc once, because walking the process tree takes seconds when hundreds of processes are busy.
  */
-export function countInSandbox(pid: number): number {
+export function countSandboxProcesses(pid: number): number {
   const [first] = readChildren(pid, [pid]);
   // Until the program has started, the sandbox is still being set up and its /proc lists all processes of the host.
   if (first === undefined || readChildren(first, [first]).length === 0) return 0;

@@ -4,7 +4,7 @@
 import { signal } from '@preact/signals';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import type { NetworkModel } from '../network/model/network-model.js';
-import type { NetworkSession, TextComparison } from '../network/session.js';
+import type { NetworkSession, RumorTextComparison } from '../network/session.js';
 
 /** Duration of each comparison trial in network time, in milliseconds. */
 const TRIAL_DURATION_MS = 5_000;
@@ -67,7 +67,7 @@ export class LessonRunner {
   private readonly answers: number[] = [];
   private readonly stepIndex = signal(0);
   private readonly suspectNode = signal<string | undefined>(undefined);
-  private alteredRumors: TextComparison[] = [];
+  private alteredRumors: RumorTextComparison[] = [];
   /** Results of the comparison trials that have finished so far. */
   readonly results = signal<readonly TrialResult[]>([]);
 
@@ -202,7 +202,7 @@ export class LessonRunner {
       );
       return rumor.source !== undefined && [...isOriginal.values()].includes(false) ? [{ rumor, isOriginal }] : [];
     });
-    const unevenness = ({ isOriginal }: TextComparison): number =>
+    const unevenness = ({ isOriginal }: RumorTextComparison): number =>
       Math.abs([...isOriginal.values()].filter(Boolean).length - isOriginal.size / 2);
     // Show the clearest examples first. A rumor is clearest if about half of the nodes have an altered copy.
     this.alteredRumors.sort((a, b) => unevenness(a) - unevenness(b));

@@ -3,7 +3,7 @@
 
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { listNames } from './event-list.js';
-import { faultyLinks, linkEnds } from './model/changes.js';
+import { faultyLinks, parseLinkKey } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 
 /** Describes the result of a command for the user. Called after the model reflects the command. */
@@ -81,7 +81,7 @@ function buildAdjacency(network: TopologyModel): Adjacency {
   const adjacency = new Map<number, number[]>();
   states.forEach((state, node) => state === 'up' && adjacency.set(node, []));
   for (const link of links) {
-    const [a, b] = linkEnds(link);
+    const [a, b] = parseLinkKey(link);
     const [ofA, ofB] = [adjacency.get(a), adjacency.get(b)];
     if (ofA === undefined || ofB === undefined || cut.has(link)) continue;
     ofA.push(b);
@@ -123,11 +123,11 @@ function findPredecessors(adjacency: Adjacency, from: number): ReadonlyMap<numbe
 
 function findCutLinks({ nodes, changes, faultsById }: TopologyModel): ReadonlySet<string> {
   const { states, links, faults } = changes;
-  const cuts = new Set([...faults].filter((id) => isCut(faultsById.get(id))));
+  const cuts = new Set([...faults].filter((id) => dropsAllPackets(faultsById.get(id))));
   return faultyLinks({ nodes, faultsById }, { states, links, faults: cuts });
 }
 
 /** Reports whether a fault drops all packets. */
-export function isCut(fault: Pick<Fault, 'kind'> | undefined): boolean {
+export function dropsAllPackets(fault: Pick<Fault, 'kind'> | undefined): boolean {
   return fault?.kind.case === 'linkFailure' || (fault?.kind.case === 'loss' && fault.kind.value >= 1);
 }

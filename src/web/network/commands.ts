@@ -21,7 +21,7 @@ import {
   type ResultDescriber,
   type TopologyModel,
 } from './command-results.js';
-import { faultyLinks, linkEnds, type NodeLifecycleState } from './model/changes.js';
+import { faultyLinks, type NodeLifecycleState, parseLinkKey } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 
 /** Maximum time to wait for the model to reflect a command, in milliseconds. */
@@ -76,7 +76,7 @@ export function handleLinkClick(session: NetworkSession, link: string): Promise<
     (id) => faultyLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0,
   );
   if (affecting.length > 0) return healFaults(session, affecting);
-  const cut = cutLink(session, model.nodes.namesOf(linkEnds(link)) as [string, string]);
+  const cut = cutLink(session, model.nodes.namesOf(parseLinkKey(link)) as [string, string]);
   return cut.then(() => void (session.statusText.value += ' Click the link again to heal it.'));
 }
 
@@ -200,7 +200,7 @@ export function findFaults({ changes, faultsById }: TopologyModel, between: Link
   return active.filter(({ selection }) => matchesScope(selection, between));
 }
 
-export function readQuality(network: TopologyModel, between: LinkScope): LinkQuality {
+export function readLinkQuality(network: TopologyModel, between: LinkScope): LinkQuality {
   let [loss, delay] = [0, 0];
   for (const { kind } of findFaults(network, between)) {
     if (kind.case === 'loss') loss = kind.value;
@@ -211,7 +211,7 @@ export function readQuality(network: TopologyModel, between: LinkScope): LinkQua
 }
 
 /** Replaces the loss and delay faults of one link or of all links. */
-export function setQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
+export function setLinkQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
   const ids = findFaults(model, between).flatMap(({ id, kind }) =>
     kind.case === 'loss' || kind.case === 'delay' ? [id] : [],
@@ -278,10 +278,12 @@ function isNode(selection: NodeSelection | undefined, name: string): boolean {
 type Sides = readonly [readonly number[], readonly number[]];
 
 /** Splits the nodes into two halves, each of which is connected if the topology allows it. */
-export function findHalves({ changes: { states, links } }: TopologyModel): Sides {
+export function splitNodesInHalf({ changes: { states, links } }: TopologyModel): Sides {
   const present = presentNodes(states);
   const indexes = new Map(present.map((node, index) => [node, index]));
-  const edges = [...links].map((link) => linkEnds(link).map((node) => indexes.get(node) as number) as [number, number]);
+  const edges = [...links].map(
+    (link) => parseLinkKey(link).map((node) => indexes.get(node) as number) as [number, number],
+  );
   const sides = bisect({ nodes: present.length, edges });
   return [present.filter((_, index) => sides[index] === 0), present.filter((_, index) => sides[index] === 1)];
 }

@@ -13,7 +13,7 @@ import type { GraphClickHandlers } from './graph/graph-overlay.js';
 import { GraphView } from './graph/graph-view.js';
 import { Legend } from './graph/legend.js';
 import { Panels } from './panels.js';
-import { areToolsOpen, NetworkSession } from './session.js';
+import { areSidePanelsOpen, NetworkSession } from './session.js';
 import { Timeline } from './timeline.js';
 
 interface NetworkViewProps {
@@ -42,15 +42,15 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useTitle(lesson?.title ?? name);
   useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
   return (
-    <div class={`network ${areToolsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`} key={replacements.value}>
+    <div class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`} key={replacements.value}>
       <ConnectionBanner of={session.watcher} />
       {session.isLoaded.value && (
         <>
           {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
           <GraphView session={session} handlers={createClickHandlers(session, runner)} />
           <Legend session={session} />
-          {areToolsOpen.value && <Timeline session={session} />}
-          {areToolsOpen.value && <Panels session={session} />}
+          {areSidePanelsOpen.value && <Timeline session={session} />}
+          {areSidePanelsOpen.value && <Panels session={session} />}
         </>
       )}
     </div>
@@ -59,7 +59,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
 
 /** Displays the result of the last command, or a usage hint if there is none. */
 function Caption({ session: { statusText } }: { readonly session: NetworkSession }) {
-  const hint = areToolsOpen.value
+  const hint = areSidePanelsOpen.value
     ? 'Select a node or a link to see the available actions.'
     : 'Click a node to start a rumor, or click a link to cut it.';
   return (
@@ -75,7 +75,7 @@ function Caption({ session: { statusText } }: { readonly session: NetworkSession
  */
 function createClickHandlers(session: NetworkSession, runner: LessonRunner | undefined): GraphClickHandlers {
   const { selection, model, statusText } = session;
-  if (areToolsOpen.value)
+  if (areSidePanelsOpen.value)
     return { onNode: (node) => selection.selectNode(node), onLink: (link) => selection.selectLink(link) };
   const act = (command: Promise<void>): void =>
     void command.catch((error: unknown) => (statusText.value = describeError(error)));

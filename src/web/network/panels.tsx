@@ -15,13 +15,13 @@ import {
   TextField,
 } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
-import { addNodes, findHalves, healFaults, partition, publishRumor } from './commands.js';
+import { addNodes, healFaults, partition, publishRumor, splitNodesInHalf } from './commands.js';
 import { describeEvent, type EventListEntry, listEvents } from './event-list.js';
 import { ExplainMissingButton } from './missing-reasons.js';
 import { type NodeLifecycleState, neighborLists } from './model/changes.js';
 import type { TrackedRumor } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
-import { NODE_STATE_LABELS, QualityForm, SelectionPanel } from './selection-panel.js';
+import { LinkQualityForm, NODE_STATE_LABELS, SelectionPanel } from './selection-panel.js';
 import { type NetworkSession } from './session.js';
 import { RumorPanel } from './spread-panel.js';
 
@@ -168,12 +168,12 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
       </ul>
       <div class="buttons">
         {faults.length > 1 && <CommandButton onCommand={() => healFaults(session, [])}>Heal all</CommandButton>}
-        <CommandButton disabled={present < 2} onCommand={() => partition(session, findHalves(model))}>
+        <CommandButton disabled={present < 2} onCommand={() => partition(session, splitNodesInHalf(model))}>
           Partition the network
         </CommandButton>
       </div>
       <h3>All links</h3>
-      <QualityForm session={session} between={undefined} />
+      <LinkQualityForm session={session} between={undefined} />
     </section>
   );
 }

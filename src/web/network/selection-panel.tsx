@@ -5,7 +5,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { linkTo } from '../route.js';
 import { CommandButton, CommandForm, ConfirmButton, NumberField } from '../ui/controls.js';
-import { isCut } from './command-results.js';
+import { dropsAllPackets } from './command-results.js';
 import {
   cutLink,
   findFaults,
@@ -13,13 +13,13 @@ import {
   type LinkScope,
   linkNodes,
   NODE_COMMANDS,
-  readQuality,
+  readLinkQuality,
   runNodeCommand,
-  setQuality,
+  setLinkQuality,
   unlinkNodes,
 } from './commands.js';
 import type { NodeLifecycleState } from './model/changes.js';
-import { linkEnds, linkKey, neighborsOf } from './model/changes.js';
+import { linkKey, neighborsOf, parseLinkKey } from './model/changes.js';
 import { type NetworkSession } from './session.js';
 
 /** Displays the selected node or link with its available actions. */
@@ -27,7 +27,8 @@ export function SelectionPanel({ session }: { readonly session: NetworkSession }
   const { node, link } = session.selection;
   void session.model.version.value;
   if (node.value !== undefined) return <SelectedNode key={node.value} session={session} node={node.value} />;
-  if (link.value !== undefined) return <SelectedLink key={link.value} session={session} ends={linkEnds(link.value)} />;
+  if (link.value !== undefined)
+    return <SelectedLink key={link.value} session={session} ends={parseLinkKey(link.value)} />;
   return null;
 }
 
@@ -143,7 +144,7 @@ function LinkCommands({
   readonly session: NetworkSession;
   readonly between: readonly [string, string];
 }) {
-  const cuts = findFaults(session.model, between).filter(isCut);
+  const cuts = findFaults(session.model, between).filter(dropsAllPackets);
   return (
     <>
       <div class="buttons">
@@ -177,7 +178,7 @@ function LinkCommands({
         A cut link is like a broken cable: the nodes keep trying to reach each other. If you remove the link, they are
         no longer neighbors.
       </p>
-      <QualityForm session={session} between={between} />
+      <LinkQualityForm session={session} between={between} />
     </>
   );
 }
@@ -236,12 +237,12 @@ interface QualityFormProps {
  * Form that sets the packet loss and delay of one link or of all links. Typed values are kept until they have been
  * applied.
  */
-export function QualityForm({ session, between }: QualityFormProps) {
+export function LinkQualityForm({ session, between }: QualityFormProps) {
   const typed = useSignal<{ readonly loss?: string; readonly delay?: string }>({});
-  const now = readQuality(session.model, between);
+  const now = readLinkQuality(session.model, between);
   const { loss = String(Number((now.loss * 100).toPrecision(12))), delay = String(now.delay) } = typed.value;
   const set = async (): Promise<void> => {
-    await setQuality(session, between, { loss: Number(loss) / 100, delay: Number(delay) });
+    await setLinkQuality(session, between, { loss: Number(loss) / 100, delay: Number(delay) });
     typed.value = {};
   };
   return (

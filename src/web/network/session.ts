@@ -9,10 +9,10 @@ import { NetworkWatcher } from './model/network-watcher.js';
 import type { TrackedRumor } from './model/rumors.js';
 
 /** Whether the side panels and the timeline are displayed. Persisted in local storage. */
-export const areToolsOpen = storedSignal('peerster.tools', (stored) => stored === true);
+export const areSidePanelsOpen = storedSignal('peerster.tools', (stored) => stored === true);
 
 /** Records, for each node that has a rumor, whether the node's copy matches the text that the origin published. */
-export interface TextComparison {
+export interface RumorTextComparison {
   readonly rumor: TrackedRumor;
   readonly isOriginal: ReadonlyMap<number, boolean>;
 }
@@ -27,7 +27,7 @@ export class NetworkSession {
   /** Whether the explanation of missing rumors is open. */
   readonly isExplanationOpen: Signal<boolean>;
   /** Identifies the nodes that have an altered copy of a rumor. Set only by the lesson about a lying node. */
-  readonly textComparison = signal<TextComparison | undefined>(undefined);
+  readonly textComparison = signal<RumorTextComparison | undefined>(undefined);
   /** Whether the initial data has loaded. Stays true after a disconnect so that the view keeps the last known state. */
   readonly isLoaded = signal(false);
   private readonly stop = new AbortController();
@@ -115,7 +115,7 @@ const initialViews = new Map<string, InitialView>();
 /** Navigates to a newly created network, opens the side panels and sets the initial status text. */
 export function openNetwork(name: string, statusText = '', showsExplanation = false): void {
   initialViews.set(name, { statusText, showsExplanation });
-  areToolsOpen.value = true;
+  areSidePanelsOpen.value = true;
   location.hash = linkTo(name);
 }
 

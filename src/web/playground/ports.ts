@@ -51,7 +51,7 @@ interface Source {
  * Serves a stream to the reader at the other end of a port. Sends one message per request, so a slow reader applies
  * backpressure to the source.
  */
-export function writePort(port: Port, { messages, toFailure, onLeave }: Source): void {
+export function writeStreamToPort(port: Port, { messages, toFailure, onLeave }: Source): void {
   const iterator = messages[Symbol.asyncIterator]();
   port.addEventListener('message', ({ data }) => {
     if ((data as ReaderRequest) === 'next')
@@ -73,11 +73,11 @@ async function nextReply(iterator: AsyncIterator<Uint8Array>, toFailure: Source[
 }
 
 /**
- * Reads the stream that `writePort` serves at the other end of a port.
+ * Reads the stream that `writeStreamToPort` serves at the other end of a port.
  *
  * @throws The result of `toError` if the writer reports a failure, or the abort reason if `signal` is aborted.
  */
-export async function* readPort(
+export async function* readStreamFromPort(
   port: Port,
   signal: AbortSignal,
   toError: (failure: unknown) => Error,

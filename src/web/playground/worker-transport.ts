@@ -21,7 +21,7 @@ import {
 } from '@connectrpc/connect';
 import { createMethodUrl, runStreamingCall, runUnaryCall } from '@connectrpc/connect/protocol';
 import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
-import { type CallFailure, type PortCall, readPort, writePort } from './ports.js';
+import { type CallFailure, type PortCall, readStreamFromPort, writeStreamToPort } from './ports.js';
 
 /** A worker or message port that accepts calls. */
 interface CallReceiver {
@@ -112,7 +112,7 @@ export class WorkerTransport implements Transport {
     const { port1, port2 } = new MessageChannel();
     const call: PortCall = { path: url, headers: [...header], timeout, request, responses: port2 };
     this.worker.postMessage(call, request instanceof Uint8Array ? [port2] : [port2, request]);
-    return readPort(port1, signal, (failure) => toConnectError(failure as CallFailure));
+    return readStreamFromPort(port1, signal, (failure) => toConnectError(failure as CallFailure));
   }
 }
 
@@ -133,7 +133,7 @@ function describeCall<I extends DescMessage, O extends DescMessage>(
  */
 function sendStream(requests: AsyncIterable<Uint8Array>, failed: AbortController): MessagePort {
   const { port1, port2 } = new MessageChannel();
-  writePort(port1, { messages: requests, toFailure: (error) => failed.abort(error), onLeave: () => {} });
+  writeStreamToPort(port1, { messages: requests, toFailure: (error) => failed.abort(error), onLeave: () => {} });
   return port2;
 }
 

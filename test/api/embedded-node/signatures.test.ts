@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { keysCommand } from '../../../src/cli/node/keys.js';
 import type { EmbeddedNodeOptions } from '../../../src/index.js';
-import { KeyListFile, openSigning, parseKeyList } from '../../../src/node/open-signing.js';
+import { KeyListFile, loadSigningKeys, parseKeyList } from '../../../src/node/open-signing.js';
 import { FakeIo } from '../../cli/fake-io.js';
 import { rejectionOf } from '../../support/rejection.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -56,7 +56,7 @@ describe('Ed25519 signatures', () => {
       isNewIncarnation: true,
     };
     const signsInBatches = (key: string | undefined, history?: typeof firstRun) =>
-      openSigning('A', { key }, history).isHistoryKnown;
+      loadSigningKeys('A', { key }, history).isHistoryKnown;
     expect([signsInBatches(undefined), signsInBatches(undefined, firstRun)]).toEqual([true, true]);
     expect([
       signsInBatches(join(directory, 'kept-1.pem')),

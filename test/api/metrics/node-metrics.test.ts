@@ -11,7 +11,7 @@ import {
   serveNodeMetrics,
 } from '../../../src/api/metrics/serve-node-metrics.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
-import type { NodeControl, ObservedDisk, StorageControl } from '../../../src/node/control/node-control.js';
+import type { DiskWithSyncHook, NodeControl, StorageControl } from '../../../src/node/control/node-control.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { encode } from '../../../src/wire/codec.js';
@@ -47,7 +47,7 @@ async function observe<Control extends NodeControl>(node: Control): Promise<Obse
 }
 
 /** Creates a fake node whose log disk is controlled by the test. */
-function controlWithDisk(logDisk: ObservedDisk): NodeControl {
+function controlWithDisk(logDisk: DiskWithSyncHook): NodeControl {
   return Object.assign(new FakeControl(), { logDisk, storage: { bytes: 4_096 } as StorageControl });
 }
 
@@ -110,7 +110,7 @@ describe('node metrics', () => {
   });
 
   test('the metrics report the size of the log on disk and the duration of syncs', async () => {
-    const logDisk: ObservedDisk = { onSync() {} };
+    const logDisk: DiskWithSyncHook = { onSync() {} };
     const { scrape } = await observe(controlWithDisk(logDisk));
     for (const ms of [0.2, 3, 700]) logDisk.onSync(ms);
     const metrics = await scrape();

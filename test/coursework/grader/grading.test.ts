@@ -11,7 +11,7 @@ import {
   mergeObservations,
   type QueuedSubmission,
 } from '../../../src/coursework/grader/grading-queue.js';
-import { computeFingerprint, ResultStore } from '../../../src/coursework/grader/result-store.js';
+import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/result-store.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
 import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
 import { gradedRun, submissionResult } from '../../support/submission-result.js';
@@ -159,7 +159,7 @@ test('ResultStore ignores a corrupt result file', () => {
   expect(store.read('ann', 'f')).toBeUndefined();
 });
 
-test('computeFingerprint depends on the files, networks, commands and grader, but not on points or paths', async () => {
+test('hashGradingInputs depends on the files, networks, commands and grader, but not on points or paths', async () => {
   const gradingOf = (text: string) => parseGradingFile(text, 'grading.yaml', () => '');
   const conditions = { grading: gradingOf(defaultGradingFile()), isSandboxed: true, program: 'p' };
   const submissionIn = (directory: string) => ({ name: 'ann', path: directory, directory, problem: undefined });
@@ -167,11 +167,11 @@ test('computeFingerprint depends on the files, networks, commands and grader, bu
     string,
     string,
   ];
-  const fingerprint = await computeFingerprint(submissionIn(directory), conditions);
+  const fingerprint = await hashGradingInputs(submissionIn(directory), conditions);
   const otherPoints = gradingOf(
     defaultGradingFile().replace('points: 10', 'points: 12').replace('conformance: 50', 'conformance: 48'),
   );
-  expect(await computeFingerprint(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
+  expect(await hashGradingInputs(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
   const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));
   const changed = [
     { grading: otherNetworks },
@@ -180,16 +180,16 @@ test('computeFingerprint depends on the files, networks, commands and grader, bu
     { program: 'q' },
   ];
   for (const change of changed)
-    expect(await computeFingerprint(submissionIn(directory), { ...conditions, ...change })).not.toBe(fingerprint);
+    expect(await hashGradingInputs(submissionIn(directory), { ...conditions, ...change })).not.toBe(fingerprint);
   write('copy/main.go', 'package node');
-  expect(await computeFingerprint(submissionIn(copy), conditions)).not.toBe(fingerprint);
+  expect(await hashGradingInputs(submissionIn(copy), conditions)).not.toBe(fingerprint);
 });
 
 test('fingerprinting and copying a submission tolerate a file name that is not valid UTF-8', async () => {
   const directory = dirname(write('latin/main.go', 'package main'));
   writeFileSync(Buffer.concat([Buffer.from(join(directory, 'r')), Buffer.from([0xe9])]), '');
   const conditions = { grading: parseGradingFile(defaultGradingFile(), '', () => ''), isSandboxed: true, program: 'p' };
-  expect(await computeFingerprint({ name: 'ann', path: directory, directory, problem: undefined }, conditions)).toMatch(
+  expect(await hashGradingInputs({ name: 'ann', path: directory, directory, problem: undefined }, conditions)).toMatch(
     /^\w+$/,
   );
   await copyDirectory(directory, join(root, 'copied'));

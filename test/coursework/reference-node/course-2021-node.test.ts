@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openPort } from '../../../src/api/server/bind.js';
 import { Course2021Node, type Course2021NodeOptions } from '../../../src/coursework/reference-node/course-2021-node.js';
 import { createHttpProxy, parseGoDuration } from '../../../src/coursework/reference-node/http-proxy.js';
-import { formatJson, parseJson, RecentList } from '../../../src/coursework/reference-node/json-socket.js';
+import { BoundedList, formatJson, parseJson } from '../../../src/coursework/reference-node/json-socket.js';
 import type { JsonMessage, JsonPacket } from '../../../src/wire/json-packets.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
@@ -225,8 +225,8 @@ test.each([
   await expect.poll(() => chatsOf(other)).toEqual(['after it']);
 });
 
-test('RecentList evicts old items when their total size exceeds the limit', () => {
-  const list = new RecentList<string>();
+test('BoundedList evicts old items when their total size exceeds the limit', () => {
+  const list = new BoundedList<string>();
   for (let count = 0; count < 60; count++) list.add('x'.repeat(1_000_000));
   expect(list.length).toBeLessThan(51);
 });

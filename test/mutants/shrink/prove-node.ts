@@ -1,6 +1,6 @@
 // Evaluates shrinking on a buggy stdio node: finds a failing run, shrinks it and validates the minimal reproduction.
 
-import { runAll } from '../../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../../src/testbed/runner/run-all.js';
 import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/counterexample.js';
 import { shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
@@ -73,7 +73,8 @@ export async function evaluateNode(faulty: string, correct: string): Promise<Nod
     const { smallest, trialCount, counterexample } = found;
     const file = formatNetworkFile(smallest.scenario);
     const runFile = async (text: string, runs: number) =>
-      (await runAll(scenarioOf(text), { engine: 'emulated', seed, runs, sameSeed: true, digest: true })).runs;
+      (await runScenarioRepeatedly(scenarioOf(text), { engine: 'emulated', seed, runs, sameSeed: true, digest: true }))
+        .runs;
     const replays = await runFile(file, REPLAYS);
     const [correctRun] = await runFile(file.replace(faulty, correct), 1);
     const { nodes, steps, messages } = sizeOf(smallest.scenario);

@@ -1,7 +1,7 @@
 // Generates large random scenarios as starting points for the evaluation of shrinking.
 
 import { Random } from '../../../src/core/protocol/random.js';
-import { withValidTimeline } from '../../../src/testbed/runner/shrink/search.js';
+import { withoutTimelineConflicts } from '../../../src/testbed/runner/shrink/search.js';
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
 import type { LinkSelector } from '../../../src/testbed/scenario/faults/link-selector.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
@@ -52,7 +52,7 @@ export function randomNetwork(seed: number): Scenario {
   const generator = new StepGenerator(random, topology);
   let timeline: readonly TimelineEntry[] = [];
   while (timeline.length < MIN_STEPS)
-    ({ timeline } = withValidTimeline({
+    ({ timeline } = withoutTimelineConflicts({
       ...scenario,
       timeline: [...timeline, ...generator.episode()].toSorted((a, b) => a.at - b.at),
     }));

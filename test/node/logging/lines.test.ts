@@ -8,7 +8,7 @@ import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { escapeUnprintable, LineFormatter, PRINTED_KINDS } from '../../../src/node/logging/line-formatter.js';
+import { escapeUnprintable, LineFormatter, PRINTED_EVENT_KINDS } from '../../../src/node/logging/line-formatter.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { openSimulator } from '../../support/simulator.js';
 
@@ -98,11 +98,11 @@ describe('LineFormatter', () => {
     expect(new LineFormatter(() => [A, B]).format(event)).toBe(text);
   });
 
-  test('PRINTED_KINDS includes the event kinds that print lines and excludes diagnostic events', () => {
-    const printed = CASES.filter(([, event, text]) => text !== '' && !PRINTED_KINDS.has(event.kind));
+  test('PRINTED_EVENT_KINDS includes the event kinds that print lines and excludes diagnostic events', () => {
+    const printed = CASES.filter(([, event, text]) => text !== '' && !PRINTED_EVENT_KINDS.has(event.kind));
     expect(printed).toEqual([]);
     for (const kind of ['peer-discovered', 'dropped', 'collision'] as const)
-      expect(PRINTED_KINDS.has(kind)).toBe(false);
+      expect(PRINTED_EVENT_KINDS.has(kind)).toBe(false);
   });
 
   test('LineFormatter updates the PEERS line whenever the peer list changes', () => {
@@ -154,7 +154,7 @@ function printedByThird(): string {
     settings: settings({ extensions: 0, earlyStatusDelay: 0 }),
     linkRule: () => 10,
     observer: {
-      wants: (kind) => PRINTED_KINDS.has(kind),
+      wants: (kind) => PRINTED_EVENT_KINDS.has(kind),
       onEvent: (_at, node, event) => {
         const printer = printers.get(node) ?? new LineFormatter(() => simulator.node(node).neighbors);
         printers.set(node, printer);

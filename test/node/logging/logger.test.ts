@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { rumor } from '../../../src/core/protocol/packet.js';
-import { createEventLogger, loggedKinds } from '../../../src/node/logging/event-logger.js';
+import { createEventLogger, loggedEventKinds } from '../../../src/node/logging/event-logger.js';
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import type { LogFormat, LogLevel } from '../../../src/node/logging/log-options.js';
 import { Logger } from '../../../src/node/logging/logger.js';
@@ -49,7 +49,7 @@ describe('Logger', () => {
 
   test('Logger warns about rumor ID collisions with exponential backoff and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
-      expect(loggedKinds(logger)).toEqual(
+      expect(loggedEventKinds(logger)).toEqual(
         new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped']),
       );
       const listener = createEventLogger(logger);
@@ -101,7 +101,7 @@ describe('Logger', () => {
   test('Logger logs peer changes at info level and dropped datagrams at debug level', async () => {
     const from = { host: '::1', port: 5000 };
     const lines = await logged('debug', 'pretty', (logger) => {
-      expect(loggedKinds(logger)).toEqual(
+      expect(loggedEventKinds(logger)).toEqual(
         new Set([
           'collision',
           'name-conflict',

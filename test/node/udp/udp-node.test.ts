@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../../src/core/protocol/packet.js';
-import { Backlog, type UdpNode } from '../../../src/node/udp/udp-node.js';
+import { DatagramBacklog, type UdpNode } from '../../../src/node/udp/udp-node.js';
 import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
@@ -265,8 +265,8 @@ describe('a paused UdpNode', () => {
   });
 });
 
-test('Backlog queues datagrams in arrival order up to its byte capacity', () => {
-  const backlog = new Backlog(250 + 3 * 512);
+test('DatagramBacklog queues datagrams in arrival order up to its byte capacity', () => {
+  const backlog = new DatagramBacklog(250 + 3 * 512);
   for (const port of [1, 2, 3]) backlog.put({ bytes: new Uint8Array(100), host: 'h', port });
   backlog.put({ bytes: new Uint8Array(50), host: 'h', port: 4 });
   expect(backlog.take().map(({ port }) => port)).toEqual([1, 2, 4]);

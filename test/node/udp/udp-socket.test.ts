@@ -4,7 +4,12 @@ import { existsSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
-import { parseSnmp, parseSnmp6, receiveBufferErrorCount, UdpSocket } from '../../../src/node/udp/udp-socket.js';
+import {
+  parseIpv4ReceiveBufferErrors,
+  parseIpv6ReceiveBufferErrors,
+  receiveBufferErrorCount,
+  UdpSocket,
+} from '../../../src/node/udp/udp-socket.js';
 import { captureError } from '../../support/capture-error.js';
 
 function socketAt(address: string, report: (message: string) => void = () => {}): UdpSocket {
@@ -93,14 +98,14 @@ describe('receive buffer error counters', () => {
   test('the UDP RcvbufErrors counter is parsed from both /proc/net/snmp and /proc/net/snmp6', () => {
     const text =
       'Ip: Forwarding RcvbufErrors\nIp: 1 99\nUdp: InDatagrams NoPorts RcvbufErrors SndbufErrors\nUdp: 10 2 37 4\nUdpLite: RcvbufErrors\nUdpLite: 5\n';
-    expect(parseSnmp(text)).toBe(37);
-    expect(parseSnmp6('Udp6InErrors   \t1\nUdp6RcvbufErrors                \t12\n')).toBe(12);
+    expect(parseIpv4ReceiveBufferErrors(text)).toBe(37);
+    expect(parseIpv6ReceiveBufferErrors('Udp6InErrors   \t1\nUdp6RcvbufErrors                \t12\n')).toBe(12);
   });
 
   test('the count of receive buffer errors is 0 if the kernel does not list the RcvbufErrors counter', () => {
-    expect(parseSnmp('Udp: InDatagrams\nUdp: 10\n')).toBe(0);
-    expect(parseSnmp('')).toBe(0);
-    expect(parseSnmp6('')).toBe(0);
+    expect(parseIpv4ReceiveBufferErrors('Udp: InDatagrams\nUdp: 10\n')).toBe(0);
+    expect(parseIpv4ReceiveBufferErrors('')).toBe(0);
+    expect(parseIpv6ReceiveBufferErrors('')).toBe(0);
   });
 
   test('receiveBufferErrorCount returns a value only if /proc/net/snmp exists', () => {

@@ -7,8 +7,8 @@ import type { SignatureScheme } from '../../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../../src/wire/codec.js';
 import { GOSSIP_SCHEMA, isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
 import {
-  closeField,
-  openField,
+  beginLengthDelimitedField,
+  endLengthDelimitedField,
   WireType,
   writeBytesField,
   writeTextField,
@@ -118,8 +118,8 @@ export class PacketFuzzer {
     if (kind === 'RumorMessage' && this.random.chance(0.3))
       return writeBytesField(buffer, at, tag | WireType.bytes, this.signedRumor());
     if (isMessageName(kind)) {
-      const body = openField(buffer, at, tag | WireType.bytes);
-      return closeField(buffer, body, this.writeMessage(kind, body));
+      const body = beginLengthDelimitedField(buffer, at, tag | WireType.bytes);
+      return endLengthDelimitedField(buffer, body, this.writeMessage(kind, body));
     }
     if (kind === 'text')
       return writeTextField(buffer, at, tag | WireType.bytes, TEXT_FIELDS.has(name) ? this.text() : this.nameFor(name));

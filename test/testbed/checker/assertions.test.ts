@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { ObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
+import { DeliveryObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
 import { checkAssertion } from '../../../src/testbed/checker/result.js';
 import { RunMonitor } from '../../../src/testbed/checker/run-monitor.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
@@ -97,7 +97,7 @@ test('the inOrder assertion treats a duplicate delivery as a definite failure, b
   });
 });
 
-describe('ObstacleFinder', () => {
+describe('DeliveryObstacleFinder', () => {
   /** Returns the obstacles for `node` in a line of three nodes in which only node a has the rumor. */
   const obstaclesOf = (node: number, fault: LinkFault['fault'], groups = [['a'], ['b']]) => {
     const on: LinkFault['on'] = { links: 'oneWay', groups };
@@ -111,7 +111,7 @@ describe('ObstacleFinder', () => {
       control: () => undefined,
     } as unknown as Engine;
     const recorder = new Recorder(NAMES.length);
-    return new ObstacleFinder({ engine, recorder }, (from, to) => faults.affecting(from, to)).find({
+    return new DeliveryObstacleFinder({ engine, recorder }, (from, to) => faults.affecting(from, to)).find({
       node,
       origin: 'a',
       first: 1,
@@ -119,20 +119,20 @@ describe('ObstacleFinder', () => {
     });
   };
 
-  test("ObstacleFinder reports a failed link on a missing rumor's path even if the link is not adjacent to the waiting node", () => {
+  test("DeliveryObstacleFinder reports a failed link on a missing rumor's path even if the link is not adjacent to the waiting node", () => {
     expect(obstaclesOf(2, { kind: 'linkFailure' })).toEqual([
       { kind: 'link-failure', from: 0, to: 1, faults: ['wall'] },
     ]);
   });
 
-  test('ObstacleFinder reports packet loss on the link from a neighbor that has the rumor', () => {
+  test('DeliveryObstacleFinder reports packet loss on the link from a neighbor that has the rumor', () => {
     expect(obstaclesOf(1, { kind: 'loss', probability: 0.5 })).toEqual([
       { kind: 'packet-loss', from: 0, to: 1, faults: ['wall'], lossRate: 0.5 },
       { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);
   });
 
-  test('ObstacleFinder ignores a failed link between two nodes that are both missing the rumor', () => {
+  test('DeliveryObstacleFinder ignores a failed link between two nodes that are both missing the rumor', () => {
     expect(obstaclesOf(1, { kind: 'linkFailure' }, [['b'], ['c']])).toEqual([
       { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);

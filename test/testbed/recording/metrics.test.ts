@@ -7,7 +7,7 @@ import {
   coverageCurve,
   deliveryTimes,
   type ReportContext,
-  timeToFraction,
+  timeToReachCoverage,
 } from '../../../src/testbed/recording/network-report.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { distribution, mean, percentile } from '../../../src/testbed/recording/statistics.js';
@@ -316,9 +316,9 @@ test('distribution does not depend on the order of the values', () => {
   expect(distribution([3, 1, 2])).toMatchObject({ mean: 2, min: 1, median: 2, max: 3 });
 });
 
-test('timeToFraction and coverageCurve compute coverage over time from delivery latencies', () => {
+test('timeToReachCoverage and coverageCurve compute coverage over time from delivery latencies', () => {
   const ages = [0, 30, 30, 30, 30];
-  expect([0.1, 0.5, 0.51].map((fraction) => timeToFraction(ages, fraction, 10))).toEqual([0, 30, undefined]);
+  expect([0.1, 0.5, 0.51].map((fraction) => timeToReachCoverage(ages, fraction, 10))).toEqual([0, 30, undefined]);
   expect(coverageCurve([...ages, 60, 60, 60, 60, 60], 10).fractions).toEqual([
     ...new Array<number>(29).fill(0.1),
     ...new Array<number>(30).fill(0.5),

@@ -5,7 +5,7 @@ import { formatNumber } from '../../../src/core/format.js';
 import { barChart, histogramChart } from '../../../src/testbed/report/charts/bars.js';
 import { coverageChart, customMetricChart } from '../../../src/testbed/report/charts/coverage.js';
 import { composeFigure } from '../../../src/testbed/report/charts/figure.js';
-import { LabelPlacer, positionsAround } from '../../../src/testbed/report/charts/labels.js';
+import { LabelPlacer, labelPositionsAround } from '../../../src/testbed/report/charts/labels.js';
 import { medianCharts } from '../../../src/testbed/report/charts/medians.js';
 import { PALETTE } from '../../../src/testbed/report/charts/theme.js';
 import { assertWellFormed, positionsOf, textsOf } from './read-chart.js';
@@ -14,13 +14,15 @@ const AREA = { left: 0, right: 200, top: 0, bottom: 100 };
 
 test('LabelPlacer uses the next free position if the first is occupied', () => {
   const placer = new LabelPlacer(AREA);
-  expect(placer.place('n1', 'tick', positionsAround(100, 50))).toContain('y="41"');
-  expect(placer.place('n2', 'tick', positionsAround(100, 50))).toContain('y="68"');
+  expect(placer.place('n1', 'tick', labelPositionsAround(100, 50))).toContain('y="41"');
+  expect(placer.place('n2', 'tick', labelPositionsAround(100, 50))).toContain('y="68"');
 });
 
 test('LabelPlacer omits a label that would overlap other labels or extend beyond the chart', () => {
   const placer = new LabelPlacer(AREA);
-  const labels = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => placer.place(name, 'tick', positionsAround(100, 50)));
+  const labels = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) =>
+    placer.place(name, 'tick', labelPositionsAround(100, 50)),
+  );
   expect(labels.filter((label) => label !== '')).toHaveLength(4);
   expect(placer.place('far away', 'tick', [{ x: 190, y: 90, anchor: 'start' }])).toBe('');
 });

@@ -10,7 +10,7 @@ import { reportPage } from '../../../src/testbed/report/html/sections.js';
 import { provenanceOf } from '../../../src/testbed/report/provenance.js';
 import type { ReportSource, ScenarioRun } from '../../../src/testbed/report/results.js';
 import { computeCoverageCurve, getMetric, summarize } from '../../../src/testbed/report/results.js';
-import { runAll } from '../../../src/testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../../src/testbed/runner/run-all.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
 import { openScenario } from '../../support/scenarios.js';
@@ -64,7 +64,7 @@ async function runStrategy(
   const scenario = { ...COMPARED, strategy, ...changes };
   const gathered: ChartData[] = [];
   const onRunEnd = (network: ReportSource) => void gathered.push(collectChartData(network));
-  const results = await runAll(scenario, { engine: 'emulated', seed, runs, onRunEnd });
+  const results = await runScenarioRepeatedly(scenario, { engine: 'emulated', seed, runs, onRunEnd });
   return { title: strategy, scenario, ...results, chartData: gathered[0], samples: [] };
 }
 

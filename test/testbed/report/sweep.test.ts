@@ -6,7 +6,7 @@ import { mediansCsv } from '../../../src/testbed/report/sweep/csv.js';
 import {
   estimateMedian,
   isPreciseEnough,
-  MIN_RUNS,
+  MIN_RUNS_PER_COMBINATION,
   mediansOf,
   SWEEP_METRICS,
   type SweepCombination,
@@ -104,11 +104,11 @@ test('a sweep stops once the confidence interval reaches the requested precision
 });
 
 test('a sweep performs the minimum number of runs even if the first results are identical', () => {
-  expect(runUntilPrecise(() => 100, 0.05)).toHaveLength(MIN_RUNS);
+  expect(runUntilPrecise(() => 100, 0.05)).toHaveLength(MIN_RUNS_PER_COMBINATION);
 });
 
 test('a sweep stops after the minimum number of runs if no run reaches the target coverage', () => {
-  expect(runUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(MIN_RUNS);
+  expect(runUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(MIN_RUNS_PER_COMBINATION);
 });
 
 // Stopping as soon as the confidence interval is narrow makes it contain the true median less than 95% of the time.

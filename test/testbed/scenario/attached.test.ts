@@ -1,7 +1,7 @@
 // Tests the parsing of node lists and the validation of scenarios for attached nodes.
 
 import { expect, test } from 'vitest';
-import { checkAttached } from '../../../src/testbed/scenario/checks/scenario.js';
+import { checkAttachedScenario } from '../../../src/testbed/scenario/checks/scenario.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { parseNodeList } from '../../../src/testbed/scenario/yaml/parts/network.js';
@@ -9,9 +9,9 @@ import { parseNodeList } from '../../../src/testbed/scenario/yaml/parts/network.
 const attached = ['n1', 'n2'].map((name) => ({ name, api: `${name}:1`, gossip: `${name}:2` }));
 const nodes = [{ name: 'n1' }, { name: 'n2' }];
 const problemOf = (scenario: Partial<Scenario>) => () =>
-  checkAttached({ ...EMPTY_SCENARIO, attached, nodes, ...scenario });
+  checkAttachedScenario({ ...EMPTY_SCENARIO, attached, nodes, ...scenario });
 
-test('checkAttached reports nodes that are missing from the node list, including nodes that join later', () => {
+test('checkAttachedScenario reports nodes that are missing from the node list, including nodes that join later', () => {
   expect(problemOf({})).not.toThrow();
   expect(problemOf({ attached: [] })).toThrow('--attach FILE');
   expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('does not include n3');
@@ -20,7 +20,7 @@ test('checkAttached reports nodes that are missing from the node list, including
   );
 });
 
-test('checkAttached rejects a "slow" fault that limits the packet rate', () => {
+test('checkAttachedScenario rejects a "slow" fault that limits the packet rate', () => {
   const slow = {
     on: { links: 'all' },
     fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 },

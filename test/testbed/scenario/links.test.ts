@@ -5,7 +5,7 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import { type Fault, faultDefinition, loss } from '../../../src/testbed/scenario/faults/fault.js';
-import { CurrentDatagram, LinkRandom, threefry } from '../../../src/testbed/scenario/links/link-random.js';
+import { DatagramIdentity, LinkRandom, threefry } from '../../../src/testbed/scenario/links/link-random.js';
 import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { PairTable } from '../../../src/testbed/scenario/links/pair-table.js';
 import { faultsOfLink, PerLinkBehavior } from '../../../src/testbed/scenario/links/per-link-behavior.js';
@@ -146,7 +146,7 @@ describe('LinkRandom', () => {
   const all = first.flat();
 
   function drawAll(): [number[][], number[][]] {
-    const datagram = new CurrentDatagram();
+    const datagram = new DatagramIdentity();
     for (let node = 1; node <= NODES; node++) datagram.addNode(`n${node}`);
     const faults = ['loss-1', 'loss-2'].map((name) => new LinkRandom(new Random(1).fork(name), datagram));
     const links = Array.from(
@@ -215,7 +215,7 @@ describe('LinkRandom', () => {
   });
 
   test('LinkRandom produces different numbers for each copy of a datagram and for each direction of a link', () => {
-    const datagram = new CurrentDatagram();
+    const datagram = new DatagramIdentity();
     for (const name of ['a', 'b']) datagram.addNode(name);
     const random = new LinkRandom(new Random(1), datagram);
     const drawn = [0, 1].flatMap((from) => {

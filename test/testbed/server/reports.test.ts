@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { parseMetricsAddress } from '../../../src/api/metrics/metrics-server.js';
 import { NetworkEngine, Outcome, type RumorArrival } from '../../../src/gen/peerster/v1alpha/network.js';
-import { latestEnd } from '../../../src/testbed/scenario/scenario.js';
+import { latestEndTimeMs } from '../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { toResultMessage } from '../../../src/testbed/server/network-messages.js';
 import { serveNetworks } from '../../../src/testbed/server/serve-networks.js';
@@ -125,7 +125,7 @@ test('a run on the server has the same digest as "peerster network run"', async 
   const value = readFileSync(`${ROOT}/examples/networks/${file}`, 'utf8');
   await networks.createNetwork({ shape: { $case: 'networkFile', value }, seed: 1n, digest: true });
   const scenario = parseNetworkFile(value, file);
-  await networks.advance({ duration: toDuration(scenario.warmUp + latestEnd(scenario)) });
+  await networks.advance({ duration: toDuration(scenario.warmUp + latestEndTimeMs(scenario)) });
   const { digest } = await networks.getReport({});
   expect(digest).toBe(digests[file]);
   await networks.crashNodes({ nodes: { all: true, count: 1 } });

@@ -1,7 +1,11 @@
 // Tests strategies that accept rumors out of order.
 
 import { expect, test } from 'vitest';
-import { findMissing, type MissingRumor, ObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
+import {
+  DeliveryObstacleFinder,
+  findMissingRumors,
+  type MissingRumor,
+} from '../../../src/testbed/checker/missing-rumors.js';
 import type { RunObserverFactory } from '../../../src/testbed/engines/network-observer.js';
 import { decode } from '../../../src/wire/codec.js';
 import { openScenario } from '../../support/scenarios.js';
@@ -55,8 +59,8 @@ end: 15 s
   const { report } = await network.run();
   const given = report.customMetrics['given']?.values.reduce((sum, each) => sum + each, 0);
   const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
-  const { missing } = findMissing(network, Number.POSITIVE_INFINITY);
-  const finder = new ObstacleFinder(network, () => []);
+  const { missing } = findMissingRumors(network, Number.POSITIVE_INFINITY);
+  const finder = new DeliveryObstacleFinder(network, () => []);
   const obstacles = missing.map((each) => finder.find(each));
   return { report, given, logs, others: ids.slice(1), missing, obstacles };
 }

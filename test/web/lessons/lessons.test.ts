@@ -15,7 +15,7 @@ import {
   parseLessonName,
 } from '../../../src/web/lessons/lessons.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
-import type { TextComparison } from '../../../src/web/network/session.js';
+import type { RumorTextComparison } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';
 
 test('parseLessonName extracts the lesson and the seed from a network name', () => {
@@ -37,7 +37,7 @@ const SEED = 1;
 /** Drives a lesson in an emulated network and updates a `NetworkModel` as the web UI would. */
 class LessonDriver {
   readonly model = new NetworkModel();
-  readonly textComparison = signal<TextComparison | undefined>(undefined);
+  readonly textComparison = signal<RumorTextComparison | undefined>(undefined);
   readonly runner: LessonRunner;
   readonly name: string;
   private resumeToken = '';
@@ -157,7 +157,7 @@ test('the lesson on traffic compares three trial runs and then deletes their net
 test('the lesson about a lying node ends when the user selects the node that alters messages', async () => {
   const driver = await LessonDriver.start(LESSONS[4] as Lesson);
   await driver.runner.findAlteredRumors();
-  const { rumor, isOriginal } = driver.textComparison.value as TextComparison;
+  const { rumor, isOriginal } = driver.textComparison.value as RumorTextComparison;
   const { nodes } = driver.model;
   const altered = nodes.names.filter((_, node) => isOriginal.get(node) === false);
   expect(altered.length).toBeGreaterThan(0);

@@ -13,7 +13,11 @@ import { formatCount, formatNumber, formatPercent } from '../../../core/format.j
 import { escapeName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
-import { FAULT_DURATIONS, toKindMessage, toLinkSelectionMessage } from '../../../testbed/engines/fault-messages.js';
+import {
+  FAULT_DURATION_FIELDS,
+  toFaultKindMessage,
+  toLinkSelectionMessage,
+} from '../../../testbed/engines/fault-messages.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { parseFault, parseSelector } from '../../../testbed/scenario/yaml/parts/timeline.js';
@@ -89,7 +93,15 @@ function formatMs(time: Duration | undefined): string {
 }
 
 /** Names of the API fields whose values are durations. */
-const DURATION_FIELDS = new Set(['time', 'begin', 'end', 'duration', 'delay', 'nextAntiEntropy', ...FAULT_DURATIONS]);
+const DURATION_FIELDS = new Set([
+  'time',
+  'begin',
+  'end',
+  'duration',
+  'delay',
+  'nextAntiEntropy',
+  ...FAULT_DURATION_FIELDS,
+]);
 
 /**
  * Formats the result of a generated `toJSON` method as one line, writing durations in proto3 JSON style, such as
@@ -273,7 +285,7 @@ export function fault(
   context: HandlerContext<FaultFlags>,
   [kind = '', value]: readonly string[],
 ): Promise<HandlerOutput> {
-  const kindMessage = toKindMessage(parseFileSyntax(kind, () => parseFault(kind, value)));
+  const kindMessage = toFaultKindMessage(parseFileSyntax(kind, () => parseFault(kind, value)));
   return addFault(context, { kind: kindMessage, selection: readSelection(context.flags) });
 }
 

@@ -27,13 +27,13 @@ import { formatValue } from '../../../testbed/report/format.js';
 import { startupFailurePage } from '../../../testbed/report/html/page.js';
 import { formatProvenance, type Provenance } from '../../../testbed/report/provenance.js';
 import {
-  appendUnreachedCount,
   computeCoverageCurve,
   customMetricTable,
   deliveryOrderNotes,
   getMetric,
   hasOnlyCustomMetrics,
   meanOf,
+  noteRunsThatMissedMilestone,
   outcomeOf,
   type PassRate,
   type Reports,
@@ -179,7 +179,7 @@ function formatCells(
   );
   if (runs.length === 1) return [median, last];
   const values = runs.map(({ report }) => getMetric(report, quantity));
-  return [appendUnreachedCount(median, values), ...others, last];
+  return [noteRunsThatMissedMilestone(median, values), ...others, last];
 }
 
 /**

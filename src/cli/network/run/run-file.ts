@@ -20,7 +20,7 @@ import { customMetricsCsv, deliveryCsvRows } from '../../../testbed/report/expor
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { customMetricTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
-import { findFailedAssertions, runAll } from '../../../testbed/runner/run-all.js';
+import { findFailedAssertions, runScenarioRepeatedly } from '../../../testbed/runner/run-all.js';
 import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
 import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
@@ -64,7 +64,7 @@ import { writeReports, writeStartFailureReports } from './reports.js';
  * @throws ErrorWithHint if the outcome is FAIL.
  * @throws ExitError if the outcome is INVALID.
  */
-export async function runFile(file: string, given: RunFlags, io: Io): Promise<void> {
+export async function runNetworkFile(file: string, given: RunFlags, io: Io): Promise<void> {
   io.preserveExitStatus();
   const source = await readNetworkText(file, io);
   const scenario = withSandbox(await loadScenario(source, given, io), given, io);
@@ -143,7 +143,7 @@ async function runVariant(
     if (progressLine.isDue()) progressLine.show(`${subject}, run ${run + 1} of ${flags.runs}: ${formatStep()}`);
   };
   try {
-    const runs = await runAll(scenario, {
+    const runs = await runScenarioRepeatedly(scenario, {
       ...flags,
       observersOf: (number) => trafficFiles.createObservers(title, number),
       signal: io.stopSignal(),
@@ -206,7 +206,7 @@ export async function checkOutcome(
   if (invalid === undefined) return;
   const isOverloaded = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
   const explanation = isOverloaded
-    ? `the machine was too overloaded for a reliable result; ${suggestAfterInvalid(invalid)}`
+    ? `the machine was too overloaded for a reliable result; ${adviceForInvalidOutcome(invalid)}`
     : 'the assertions could not be evaluated in this run';
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${explanation}\n`);
   throw new ExitError(INVALID_STATUS);
@@ -282,7 +282,7 @@ function formatReplayCommand(file: string, strategy: StrategyRuns, flags: Resolv
  * Suggests what to do after an INVALID outcome. Suspected violations can be checked with `peerster conform`, which
  * tests a single node and therefore tolerates a busy machine.
  */
-export function suggestAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string {
+export function adviceForInvalidOutcome({ runs }: Pick<ScenarioRuns, 'runs'>): string {
   const requirements = new Set(runs.flatMap(({ result }) => result.violations.map(({ requirement }) => requirement)));
   const again = 'try again when the machine is idle';
   return requirements.size === 0
@@ -379,7 +379,7 @@ function runWithSandbox({ programs }: Scenario, { file, sources: [first] }: Netw
 }
 
 /** Validates a network file and prints a summary. Notes about entries that have no effect go to standard error. */
-export async function checkFile(file: string, io: Io): Promise<void> {
+export async function checkNetworkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(

@@ -35,7 +35,7 @@ interrupted or a run could not be executed; 2 for an invalid file, a usage error
 output directory that belongs to another sweep.`;
 
 /** Creates the parser for `peerster network sweep`. */
-export function sweepParser(io: Io): Parser {
+export function createSweepParser(io: Io): Parser {
   return new Parser('sweep')
     .summary('run a network file for every combination of parameter values')
     .description(
@@ -88,7 +88,7 @@ function mergeParser(io: Io): Parser {
 }
 
 /** Creates the parser for the hidden `sweep-worker` command, which executes runs for a parent sweep process. */
-export function sweepWorkerParser(): Parser {
+export function createSweepWorkerParser(): Parser {
   return new Parser('sweep-worker').action(async () => {
     if (process.send === undefined)
       throw new UsageError('sweep-worker is an internal command; use "peerster network sweep" instead');

@@ -10,7 +10,7 @@ import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { mediansCsv, runsCsv } from '../../../testbed/report/sweep/csv.js';
 import {
   formatInterval,
-  MIN_RUNS,
+  MIN_RUNS_PER_COMBINATION,
   mediansOf,
   type SweepMedians,
   type SweepParameter,
@@ -54,7 +54,7 @@ import { ErrorWithHint, type Io, UsageError, withUsageErrors } from '../../io.js
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import {
-  checkVariant,
+  checkScenarioVariant,
   formatRunCommand,
   type NetworkFileText,
   parseScenario,
@@ -422,8 +422,10 @@ async function readScenarios(
 
 function chooseRuns({ runs, until }: SweepFlags): number {
   if (until === undefined) return runs ?? DEFAULT_RUNS;
-  if (runs !== undefined && runs < MIN_RUNS)
-    throw new UsageError(`--until requires at least ${MIN_RUNS} runs per combination; increase or omit --runs`);
+  if (runs !== undefined && runs < MIN_RUNS_PER_COMBINATION)
+    throw new UsageError(
+      `--until requires at least ${MIN_RUNS_PER_COMBINATION} runs per combination; increase or omit --runs`,
+    );
   return runs ?? DEFAULT_MAX_RUNS_WITH_UNTIL;
 }
 
@@ -448,7 +450,7 @@ async function checkSweepScenario(scenario: Scenario, flags: SweepFlags): Promis
     throw new UsageError(
       `--jobs requires the emulated engine; parallel runs on the ${engine} engine would compete for CPU time`,
     );
-  await checkVariant(scenario);
+  await checkScenarioVariant(scenario);
 }
 
 /** The options of `peerster network sweep`. */

@@ -2,7 +2,7 @@
 // checked passively in all traffic and output, or is listed here with the reason why it cannot be checked.
 
 import { type Check } from '../harness/harness.js';
-import { EXTENSION_REQUIREMENTS, LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '../passive.js';
+import { EXTENSION_REQUIREMENTS, OUTPUT_LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '../passive.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../requirement.js';
 import { FILE_CHECKS } from './files.js';
 import { GOSSIP_CHECKS } from './gossip.js';
@@ -22,9 +22,9 @@ export const CONFORMANCE_CHECKS: readonly Check[] = [
 ];
 
 /** Descriptions of the requirements that are checked passively, in every datagram and output line of the node. */
-export const PASSIVE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
+export const PASSIVELY_CHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   ...WIRE_REQUIREMENTS,
-  ...LINE_REQUIREMENTS,
+  ...OUTPUT_LINE_REQUIREMENTS,
   ...EXTENSION_REQUIREMENTS,
 };
 
@@ -32,7 +32,7 @@ export const PASSIVE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
  * The check to run if the user selects only passive requirements. It makes the node produce traffic and output to
  * inspect.
  */
-export const DEFAULT_CHECK: Check = HOP_LIMIT_CHECK;
+export const FALLBACK_CONFORMANCE_CHECK: Check = HOP_LIMIT_CHECK;
 
 /**
  * Requirements that no check covers. Each key is a reason, and each value is a space-separated list of requirements.
@@ -73,7 +73,7 @@ export const UNCHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = Obj
 export const REQUIREMENTS: readonly Requirement[] = [
   ...new Set([
     ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
-    ...Object.keys(PASSIVE_REQUIREMENTS),
+    ...Object.keys(PASSIVELY_CHECKED_REQUIREMENTS),
     ...Object.keys(UNCHECKED_REQUIREMENTS),
   ]),
 ].sort((one, other) => getSortKey(one) - getSortKey(other)) as Requirement[];
@@ -101,7 +101,7 @@ export function selectRequirements(name: string): readonly Requirement[] {
  * empty string if no check covers the requirement.
  */
 export function describeRequirement(requirement: Requirement, checks = CONFORMANCE_CHECKS): string {
-  return [...checks.map(({ requirements }) => requirements[requirement]), PASSIVE_REQUIREMENTS[requirement]]
+  return [...checks.map(({ requirements }) => requirements[requirement]), PASSIVELY_CHECKED_REQUIREMENTS[requirement]]
     .filter((description) => description !== undefined)
     .join(' ');
 }

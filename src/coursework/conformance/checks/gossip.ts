@@ -3,7 +3,7 @@
 import { type Rumor, rumor, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
 import { type Check, getNextId, type Harness, SyncedPeers } from '../harness/harness.js';
-import { createBlockedError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
+import { createFailedPrerequisiteError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 const rumorIdCheck: Check = {
   requirements: {
@@ -51,7 +51,9 @@ const versionVectorCheck: Check = {
       status([want('Ann', 4)]),
     ] as const;
     await harness.expect('G2', expected, isAcknowledged).catch((error: Error) => {
-      throw error instanceof ViolationError && a.statuses(mark).length === 0 ? createBlockedError('G5') : error;
+      throw error instanceof ViolationError && a.statuses(mark).length === 0
+        ? createFailedPrerequisiteError('G5')
+        : error;
     });
     const unexpected = a
       .statuses(mark)

@@ -11,7 +11,7 @@ import {
   SyncedPeers,
 } from '../harness/harness.js';
 import {
-  createBlockedError,
+  createFailedPrerequisiteError,
   InconclusiveError,
   type Requirement,
   timingViolation,
@@ -125,7 +125,7 @@ const cumulativeAckCheck: Check = {
       throw harness.createMissingAckError(sender, 0);
     const arrived = () => receivers.reduce((sum, peer) => sum + peer.rumors().length, 0);
     await harness.waitFor(() => arrived() >= BATCH_RUMOR_COUNT, harness.deadlines.profile.ack / 2);
-    if (arrived() < BATCH_RUMOR_COUNT / 2) throw createBlockedError('G3');
+    if (arrived() < BATCH_RUMOR_COUNT / 2) throw createFailedPrerequisiteError('G3');
     const syncedPeers = new SyncedPeers(harness, status([want('Ann', BATCH_RUMOR_COUNT + 1)]));
     for (const peer of receivers) peer.send(syncedPeers.vector());
     await syncedPeers.expectQuiet(getQuietPeriod(harness));

@@ -18,11 +18,11 @@ import {
 } from '../../../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
 import { findBuiltProgram } from '../../../testbed/supervisor/built-program.js';
-import { programFailed } from '../../../testbed/supervisor/process-handle.js';
+import { programFailedError } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { type Bundle, decode, encode } from '../../../wire/codec.js';
 import {
-  createBlockedError,
+  createFailedPrerequisiteError,
   type Expectation,
   InconclusiveError,
   type Requirement,
@@ -281,7 +281,7 @@ export abstract class Harness {
    * the rumor.
    */
   createMissingAckError(peer: ScriptedPeer, from: number): InconclusiveError {
-    return createBlockedError(peer.statuses(from).length > 0 ? 'G2' : 'G5');
+    return createFailedPrerequisiteError(peer.statuses(from).length > 0 ? 'G2' : 'G5');
   }
 
   /**
@@ -310,7 +310,7 @@ export abstract class Harness {
     if (exit.status === 0) return;
     const { clientUnderTest } = this;
     if (clientUnderTest !== undefined && Object.keys(call).join() === 'text')
-      this.failures.push(programFailed(clientUnderTest, exit).message);
+      this.failures.push(programFailedError(clientUnderTest, exit).message);
     const reason = exit.lines.at(-1)?.text ?? exit.reason;
     throw new InconclusiveError(
       clientUnderTest === 'the node'
@@ -555,7 +555,7 @@ export class SyncedPeers {
     const arrived = () =>
       this.deliveries.slice(from).find((each) => each.rumor.id === rumor.id && each.rumor.origin === rumor.origin);
     const first = await this.harness.waitFor(arrived);
-    if (first === undefined) throw createBlockedError('G3');
+    if (first === undefined) throw createFailedPrerequisiteError('G3');
     return first.peer;
   }
 
@@ -592,7 +592,7 @@ export class SyncedPeers {
    *   replies to its own requests.
    */
   async expectQuiet(quiet: number): Promise<void> {
-    if (!(await this.waitUntilQuiet(quiet, this.harness.deadlines.reply))) throw createBlockedError('G12');
+    if (!(await this.waitUntilQuiet(quiet, this.harness.deadlines.reply))) throw createFailedPrerequisiteError('G12');
   }
 
   vector(): Status {

@@ -8,8 +8,8 @@ import { StdioNodeDriver } from '../../../testbed/engines/emulated/stdio-driver.
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
 import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
 import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
-import { courseOf } from '../../../testbed/scenario/programs/external-program.js';
-import { splitFailure } from '../../../testbed/supervisor/process-handle.js';
+import { courseOfProgram } from '../../../testbed/scenario/programs/external-program.js';
+import { splitFailureMessage } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import {
   type CheckSetup,
@@ -68,7 +68,7 @@ class StdioHarness extends Harness {
     const { simple = false, rtimer = 0 } = setup;
     const host = {
       addresses,
-      format: courseOf(options.program).datagrams,
+      format: courseOfProgram(options.program).datagrams,
       send: (data: Uint8Array, to: number) => {
         // Drop datagrams that are addressed to the node itself or to an unknown address.
         if (PEER_INDEXES.includes(to)) this.onDatagram(to - 1, data, address);
@@ -76,7 +76,7 @@ class StdioHarness extends Harness {
       onPrinted: (text: string) => this.onLine(text),
       onFailure: ({ message }: Error) => {
         const failure = message.replace(TESTED_NODE_NAME, 'the node');
-        this.onExit(splitFailure(failure).title, failure);
+        this.onExit(splitFailureMessage(failure).title, failure);
       },
     };
     const nodeConfig = {

@@ -8,7 +8,7 @@
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import { OpenFile, writeFullySync } from './open-file.js';
-import { type Extent, PAGE_BYTES, PAGE_SLOTS, type Volume } from './volume.js';
+import { type Extent, PAGE_BYTES, SLOTS_PER_PAGE, type Volume } from './volume.js';
 
 /** Maximum delay before a new block is written to the data directory. */
 const SAVE_DELAY_MS = 250;
@@ -79,7 +79,7 @@ export class BlockStore {
 
   /** Resolves when the store can accept more blocks. Rejects with DISK_FAILED. */
   async waitForCapacity(): Promise<void> {
-    while (!this.hasCapacity) await this.saveSlots((this.firstUnsavedPage + 1) * PAGE_SLOTS);
+    while (!this.hasCapacity) await this.saveSlots((this.firstUnsavedPage + 1) * SLOTS_PER_PAGE);
   }
 
   /**
@@ -137,9 +137,9 @@ export class BlockStore {
     const slot = this.slots++;
     blocks.set(hash, { slot, bytes: bytes.length });
     const page = this.pages.get(pageOf(slot)) ?? this.addPage(pageOf(slot));
-    page.bytes.set(bytes, (slot % PAGE_SLOTS) * CHUNK_BYTES);
+    page.bytes.set(bytes, (slot % SLOTS_PER_PAGE) * CHUNK_BYTES);
     // Write errors are reported through `onFailure`.
-    if (this.slots % PAGE_SLOTS === 0) this.saveSlots(this.slots).catch(() => {});
+    if (this.slots % SLOTS_PER_PAGE === 0) this.saveSlots(this.slots).catch(() => {});
     if (journal === undefined) return;
     journal.append(slot, bytes.length, hash);
     this.saveAfter(SAVE_DELAY_MS);
@@ -200,7 +200,7 @@ export class BlockStore {
   }
 
   private get unsavedPages(): number {
-    return Math.ceil(this.slots / PAGE_SLOTS) - this.firstUnsavedPage;
+    return Math.ceil(this.slots / SLOTS_PER_PAGE) - this.firstUnsavedPage;
   }
 
   /** Schedules a save unless one is already scheduled. Errors are reported through `onFailure`. */
@@ -237,14 +237,14 @@ export class BlockStore {
 
   /** Returns the exclusive end of a write that starts at `slot`. A write never crosses a page boundary. */
   private endOfWrite(slot: number): number {
-    return Math.min(this.slots, (pageOf(slot) + 1) * PAGE_SLOTS);
+    return Math.min(this.slots, (pageOf(slot) + 1) * SLOTS_PER_PAGE);
   }
 
   private unsavedBytes(slot: number): Buffer {
     const { bytes } = this.pages.get(pageOf(slot)) as Page;
     return bytes.subarray(
-      (slot % PAGE_SLOTS) * CHUNK_BYTES,
-      (this.endOfWrite(slot) - pageOf(slot) * PAGE_SLOTS) * CHUNK_BYTES,
+      (slot % SLOTS_PER_PAGE) * CHUNK_BYTES,
+      (this.endOfWrite(slot) - pageOf(slot) * SLOTS_PER_PAGE) * CHUNK_BYTES,
     );
   }
 
@@ -263,7 +263,7 @@ export class BlockStore {
       this.evictPages();
       if (number + 1 < pageOf(this.slots)) void this.load(number + 1);
     }
-    const from = (slot % PAGE_SLOTS) * CHUNK_BYTES;
+    const from = (slot % SLOTS_PER_PAGE) * CHUNK_BYTES;
     return page.bytes.subarray(from, from + bytes);
   }
 
@@ -302,7 +302,7 @@ export class BlockStore {
 
 /** Returns the number of the page that contains a slot. */
 function pageOf(slot: number): number {
-  return Math.floor(slot / PAGE_SLOTS);
+  return Math.floor(slot / SLOTS_PER_PAGE);
 }
 
 function throwUnwritable(error: Error): never {

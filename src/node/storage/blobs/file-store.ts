@@ -11,11 +11,11 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import { makePartialPath, removeAbandonedFiles } from '../partial-files.js';
+import { makePartialFilePath, removeAbandonedFiles } from '../partial-files.js';
 import { BlockStore } from './block-store.js';
 import { OpenFile } from './open-file.js';
 import { sha256 } from './sha256.js';
-import { indexBytes, indexFile, readStoredFile } from './stored-file.js';
+import { indexFile, readStoredFile, storeAndIndexStream } from './stored-file.js';
 import { type Extent, openTemporaryVolume, type Volume } from './volume.js';
 
 /** Runs a callback on the node's file-sharing state as one step of the node. */
@@ -83,12 +83,12 @@ export class FileStore implements FileHost, FileControl {
   }
 
   async share(path: string): Promise<LocalFile> {
-    const file = await resolveUnder(this.directories.shared, path);
+    const file = await resolvePathInDirectory(this.directories.shared, path);
     return this.addSharedFile(await indexFile(this.store, file, path));
   }
 
   async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile> {
-    return this.addSharedFile(await indexBytes(this.store, name, pieces));
+    return this.addSharedFile(await storeAndIndexStream(this.store, name, pieces));
   }
 
   content(metahash: string): AsyncIterable<Uint8Array> {
@@ -156,7 +156,7 @@ export class DownloadWriter {
     private readonly store: BlockStore,
     private readonly directory: string,
   ) {
-    this.path = makePartialPath(dirname(directory));
+    this.path = makePartialFilePath(dirname(directory));
   }
 
   /** Queues a copy of stored chunks to byte offset `at` of the output file. Errors are reported by `finish`. */
@@ -266,7 +266,7 @@ export function resolveDirectories(directories: Partial<Directories>): Directori
  *
  * @throws INVALID_FILE if the path leads outside the directory, including through a symbolic link.
  */
-export async function resolveUnder(directory: string, path: string): Promise<string> {
+export async function resolvePathInDirectory(directory: string, path: string): Promise<string> {
   const file = resolve(directory, path);
   if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(directory, file)) {
     const [realDirectory, realFile] = await Promise.all([

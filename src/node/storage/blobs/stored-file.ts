@@ -17,7 +17,7 @@ const PIECE_BYTES = 65_536;
 
 /** Streams a stored file in 64 KiB pieces. The last piece may be shorter. Throws DISK_FAILED or CORRUPT_FILE. */
 export function readStoredFile(store: BlockStore, metahash: string): AsyncGenerator<Buffer> {
-  return resizePieces(readExtents(store, metahash), PIECE_BYTES);
+  return splitStreamIntoPieces(readExtents(store, metahash), PIECE_BYTES);
 }
 
 async function* readExtents(store: BlockStore, metahash: string): AsyncGenerator<Buffer> {
@@ -36,7 +36,10 @@ async function* readExtents(store: BlockStore, metahash: string): AsyncGenerator
 }
 
 /** Regroups a byte stream into pieces of `pieceBytes` bytes. The last piece may be shorter. */
-export async function* resizePieces(chunks: AsyncIterable<Uint8Array>, pieceBytes: number): AsyncGenerator<Buffer> {
+export async function* splitStreamIntoPieces(
+  chunks: AsyncIterable<Uint8Array>,
+  pieceBytes: number,
+): AsyncGenerator<Buffer> {
   let piece = Buffer.allocUnsafe(pieceBytes);
   let used = 0;
   for await (const chunk of chunks)
@@ -89,7 +92,7 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
   try {
     const before = await handle.stat();
     checkSize(path, before.size);
-    const shared = await indexBytes(store, path, readContent(handle, path));
+    const shared = await storeAndIndexStream(store, path, readContent(handle, path));
     const after = await handle.stat();
     if (after.size !== shared.size || after.mtimeMs !== before.mtimeMs)
       throw new PeersterError(
@@ -108,7 +111,7 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
  *
  * @throws INVALID_FILE or DISK_FAILED.
  */
-export async function indexBytes(
+export async function storeAndIndexStream(
   store: BlockStore,
   name: string,
   pieces: AsyncIterable<Uint8Array>,
@@ -116,7 +119,7 @@ export async function indexBytes(
   const base = sanitizeFileName(name);
   const indexer = new HashTreeBuilder(sha256, (hash, block) => store.put(toHex(hash), block));
   let size = 0;
-  for await (const piece of resizePieces(pieces, READ_BYTES)) {
+  for await (const piece of splitStreamIntoPieces(pieces, READ_BYTES)) {
     checkSize(name, (size += piece.length));
     for (let at = 0; at < piece.length; at += CHUNK_BYTES) {
       const chunk = piece.subarray(at, at + CHUNK_BYTES);

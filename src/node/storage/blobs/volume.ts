@@ -10,7 +10,7 @@ import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import { openLocked } from '../open-locked.js';
+import { openAndLockFile } from '../open-locked.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { sha256 } from './sha256.js';
 
@@ -130,8 +130,8 @@ function removeDirectory(directory: string): void {
  * Number of slots in a page (512 KiB), the unit of reads and writes. Each operation costs a round trip to the thread
  * pool, which would dominate with smaller pages.
  */
-export const PAGE_SLOTS = 64;
-export const PAGE_BYTES = PAGE_SLOTS * CHUNK_BYTES;
+export const SLOTS_PER_PAGE = 64;
+export const PAGE_BYTES = SLOTS_PER_PAGE * CHUNK_BYTES;
 
 /**
  * Size of a journal record: the slot number (4 bytes, big-endian), the block size (2 bytes, big-endian) and the hash.
@@ -199,7 +199,7 @@ class Journal {
 export async function openDataDirectory(directory: string): Promise<Volume> {
   try {
     ensureDirectory(directory);
-    const fd = await openLocked(join(directory, 'chunks'));
+    const fd = await openAndLockFile(join(directory, 'chunks'));
     if (fd === undefined)
       throw new PeersterError(
         'DISK_FAILED',
@@ -234,7 +234,7 @@ async function openVolume(directory: string, fd: number): Promise<Volume> {
     const { size } = fstatSync(fd);
     const pages = Math.ceil(size / PAGE_BYTES);
     ftruncateSync(fd, pages * PAGE_BYTES); // Pad the file to whole pages because reads always cover a whole page.
-    return { fd, blocks: await verifyBlocks(fd, readFileSync(path), size), slots: pages * PAGE_SLOTS, journal };
+    return { fd, blocks: await verifyBlocks(fd, readFileSync(path), size), slots: pages * SLOTS_PER_PAGE, journal };
   } catch (error) {
     journal?.close();
     closeSync(fd);

@@ -30,10 +30,10 @@ import {
   encodeMetadata,
   encodeNextId,
   encodeSegmentStart,
-  FRAME_BYTES,
   GROUP_HEADER_BYTES,
   MAX_BODY_BYTES,
   type MetadataRecord,
+  RECORD_FRAME_BYTES,
   RecordKind,
   type SegmentStart,
   type StoredMessage,
@@ -418,9 +418,9 @@ class RecordGroup {
 
   add(kind: number, body: Uint8Array): void {
     if (body.length > MAX_BODY_BYTES) throw new RangeError(`log record exceeds the limit of ${MAX_BODY_BYTES} bytes`);
-    const [at, end] = [this.used, this.used + FRAME_BYTES + body.length];
+    const [at, end] = [this.used, this.used + RECORD_FRAME_BYTES + body.length];
     if (end > this.bytes.length) this.grow(2 * end);
-    this.bytes.set(body, at + FRAME_BYTES);
+    this.bytes.set(body, at + RECORD_FRAME_BYTES);
     this.frame(at, end, kind);
     this.used = end;
   }
@@ -438,7 +438,7 @@ class RecordGroup {
    */
   complete(isSynced: boolean): Uint8Array {
     const at = this.prefix.length;
-    writeUint32(this.bytes, at + FRAME_BYTES, this.used - at);
+    writeUint32(this.bytes, at + RECORD_FRAME_BYTES, this.used - at);
     this.frame(at, at + GROUP_HEADER_BYTES, isSynced && at === 0 ? RecordKind.groupAfterSync : RecordKind.group);
     return this.bytes.subarray(0, this.size);
   }

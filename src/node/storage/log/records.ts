@@ -2,8 +2,8 @@
 // contains the length and a CRC-32 checksum, so that torn writes and corruption can be detected.
 import type { LogEntry, LogEntryKind } from '../../../core/rumors/log.js';
 import {
-  closeField,
-  openField,
+  beginLengthDelimitedField,
+  endLengthDelimitedField,
   ProtobufReader,
   WireType,
   writeBytesField,
@@ -62,7 +62,7 @@ const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
 let scratch: Uint8Array | undefined;
 
 function encodeBody(write: (target: Uint8Array) => number): Uint8Array {
-  scratch ??= new Uint8Array(MAX_BODY_BYTES + FRAME_BYTES);
+  scratch ??= new Uint8Array(MAX_BODY_BYTES + RECORD_FRAME_BYTES);
   return scratch.subarray(0, write(scratch));
 }
 
@@ -81,8 +81,8 @@ function writeMessage(target: Uint8Array, message: StoredMessage, metadata: read
   end = writeUintField(target, end, 0x38, message.at);
   if (raw !== undefined) end = writeBytesField(target, end, 0x42, raw);
   for (const { key, value } of metadata) {
-    const start = openField(target, end, 0x4a);
-    end = closeField(target, start, writeFields(target, start, [key, value]));
+    const start = beginLengthDelimitedField(target, end, 0x4a);
+    end = endLengthDelimitedField(target, start, writeFields(target, start, [key, value]));
   }
   return end;
 }
@@ -168,7 +168,7 @@ export function encodeSegmentStart({
   );
 }
 
-export function readStart(reader: ProtobufReader): SegmentStart {
+export function readSegmentStart(reader: ProtobufReader): SegmentStart {
   const values = readFields(reader) as [number?, number?, number?, number?, string?, number?];
   const [position = 0, previous = 0, previousEnd = 0, at = 0, identity = '', snapshotRecords = 0] = values;
   return { position, previous, previousEnd, at, identity, snapshotRecords };
@@ -252,7 +252,7 @@ const ignoreMetadata = (): void => {};
  * The checksum covers the rest of the record and is seeded with the segment's salt plus the record's file offset. Stale
  * data from another file and messages that imitate a record therefore fail the check.
  */
-export const FRAME_BYTES = 8;
+export const RECORD_FRAME_BYTES = 8;
 /**
  * Maximum size of a record body. Larger lengths are treated as corruption, which keeps the search for the next valid
  * record fast.
@@ -281,7 +281,7 @@ export const RecordKind = {
 const LAST_KIND = RecordKind.group;
 
 /** Size of the header record that starts a group. */
-export const GROUP_HEADER_BYTES = FRAME_BYTES + 4;
+export const GROUP_HEADER_BYTES = RECORD_FRAME_BYTES + 4;
 
 /**
  * Writes the frame at offset `at` for the body that follows the frame and ends at `end`.
@@ -289,16 +289,16 @@ export const GROUP_HEADER_BYTES = FRAME_BYTES + 4;
  * @param seed The segment's salt plus the record's file offset.
  */
 export function writeFrame(bytes: Uint8Array, at: number, end: number, kind: number, seed: number): void {
-  writeUint32(bytes, at + 4, (end - at - FRAME_BYTES) | (kind << 24));
+  writeUint32(bytes, at + 4, (end - at - RECORD_FRAME_BYTES) | (kind << 24));
   writeUint32(bytes, at, crc32(bytes, at + 4, end, seed));
 }
 
 /** Returns the end offset of the record at `at`, or -1 if no valid record starts there. */
 export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): number {
-  if (at + FRAME_BYTES > bytes.length) return -1;
+  if (at + RECORD_FRAME_BYTES > bytes.length) return -1;
   const kind = bytes[at + 7] as number;
   const length = bodyBytes(bytes, at);
-  const end = at + FRAME_BYTES + length;
+  const end = at + RECORD_FRAME_BYTES + length;
   if (kind === 0 || kind > LAST_KIND || length > MAX_BODY_BYTES || end > bytes.length) return -1;
   // Reject a group header of the wrong length without computing its checksum. Otherwise, messages that imitate long
   // headers could slow down recovery.
@@ -308,7 +308,7 @@ export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): numb
 
 /** Returns the end offset of the record body that starts at `at`. */
 function bodyEnd(bytes: Uint8Array, at: number): number {
-  return at + bodyBytes(bytes, at - FRAME_BYTES);
+  return at + bodyBytes(bytes, at - RECORD_FRAME_BYTES);
 }
 
 /** Returns the body length of the record that starts at `at`. */

@@ -7,11 +7,11 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { ProtobufReader } from '../../../wire/protobuf.js';
 import type { LogDisk } from './log-disk.js';
 import {
-  FRAME_BYTES,
   findRecordEnd,
   GROUP_HEADER_BYTES,
+  RECORD_FRAME_BYTES,
   RecordKind,
-  readStart,
+  readSegmentStart,
   readUint32,
   recoverChecksumSeed,
   type SegmentStart,
@@ -97,7 +97,7 @@ export class Segment {
   readStart(): SegmentStart | undefined {
     this.at = FILE_HEADER_BYTES;
     const isValid = hasMagic(this.bytes) && this.next() && this.next() && this.kind === RecordKind.start;
-    return isValid ? readStart(this.body) : undefined;
+    return isValid ? readSegmentStart(this.body) : undefined;
   }
 
   /**
@@ -108,10 +108,10 @@ export class Segment {
     const end = findRecordEnd(bytes, at, this.salt + at);
     if (end < 0) return false;
     this.kind = bytes[at + 7] as number;
-    this.body.open(bytes, at + FRAME_BYTES, end);
+    this.body.open(bytes, at + RECORD_FRAME_BYTES, end);
     this.at = end;
     if (this.kind === RecordKind.groupAfterSync) this.syncedEnd = at;
-    if (this.kind >= RecordKind.groupAfterSync) this.groupEnd = at + readUint32(bytes, at + FRAME_BYTES);
+    if (this.kind >= RecordKind.groupAfterSync) this.groupEnd = at + readUint32(bytes, at + RECORD_FRAME_BYTES);
     return true;
   }
 
@@ -166,7 +166,7 @@ function findSalt(bytes: Uint8Array): number {
   for (let at = 0; at + GROUP_HEADER_BYTES <= bytes.length; at++) {
     const salt = saltOfGroup(bytes, at);
     if (salt === undefined) continue;
-    const length = Math.max(GROUP_HEADER_BYTES, readUint32(bytes, at + FRAME_BYTES));
+    const length = Math.max(GROUP_HEADER_BYTES, readUint32(bytes, at + RECORD_FRAME_BYTES));
     bytesOf.set(salt, (bytesOf.get(salt) ?? 0) + length);
     at += length - 1;
   }

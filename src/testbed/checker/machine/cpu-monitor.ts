@@ -152,7 +152,7 @@ export function readCpuUsage(pid: number): CpuUsage {
   const threads = listThreads(pid);
   const times = threads.map((thread) => parseThreadTimes(readProcFile(`/proc/${pid}/task/${thread}/schedstat`)));
   return {
-    used: parseUsedTime(readProcFile(`/proc/${pid}/stat`)),
+    used: parseProcessCpuTime(readProcFile(`/proc/${pid}/stat`)),
     runnable: times.flat().reduce((sum, ms) => sum + ms, 0),
     waits: new Map(threads.map((thread, at) => [thread, times[at]?.[1] ?? 0])),
     children: readChildren(pid, threads),
@@ -160,7 +160,7 @@ export function readCpuUsage(pid: number): CpuUsage {
 }
 
 /** Parses /proc/PID/stat and returns the CPU time of the process and its exited children, in milliseconds. */
-export function parseUsedTime(stat: string): number {
+export function parseProcessCpuTime(stat: string): number {
   // The command name is in parentheses and may contain spaces. Fields 12 to 15 after the name are utime, stime, cutime
   // and cstime.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -1,8 +1,9 @@
 // State and interfaces shared by all traffic checks.
 //
 // `CheckerState` models each node from its traffic: its neighbors, its uptime, and the rumors and Status packets that
-// it has sent and received. Each `TrafficCheck` stores its own state in a `RecordTable`, which is reset when a node or
-// link changes. `Violations` stores the first violation of each requirement by each node, and counts later occurrences.
+// it has sent and received. Each `TrafficCheck` stores its own state in a `CheckStateTable`, which is reset when a node
+// or link changes. `Violations` stores the first violation of each requirement by each node, and counts later
+// occurrences.
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
@@ -106,7 +107,7 @@ export class CheckerState {
 const MAX_NODES = 2 ** 24;
 
 /** Stores the state of one traffic check. The table has one record for each node, or for each (node, neighbor) pair. */
-export class RecordTable<T> {
+export class CheckStateTable<T> {
   /** The key packs both node indexes into one number, because numeric Map keys are faster than strings. */
   private readonly records = new Map<number, T>();
 
@@ -158,7 +159,9 @@ export class RecordTable<T> {
   }
 }
 
-/** A `RecordTable` callback that does nothing. Use it for records that must survive link changes and machine stalls. */
+/**
+ * A `CheckStateTable` callback that does nothing. Use it for records that must survive link changes and machine stalls.
+ */
 export const KEEP_RECORD = (): void => {};
 
 /** A rumor that a node has received. */
@@ -256,7 +259,7 @@ class NodeHistory {
  * Returns the next ID that a Status reports for an origin. An omitted origin has next ID 1 if the Status contains the
  * full version vector. Otherwise, its next ID is unknown and the result is undefined.
  */
-export function reliableNextId({ want, scope }: Status, origin: string, bytes: Uint8Array): number | undefined {
+export function reportedNextId({ want, scope }: Status, origin: string, bytes: Uint8Array): number | undefined {
   const entry = want.find(({ identifier }) => identifier === origin);
   if (entry !== undefined) return entry.nextId;
   return scope.kind === 'all' && bytes.length < MAX_FULL_STATUS_BYTES ? 1 : undefined;
@@ -272,7 +275,7 @@ export abstract class BaseTrafficCheck {
  * accepts any behavior that the traffic does not prove wrong.
  */
 export interface TrafficCheck {
-  readonly records?: Pick<RecordTable<unknown>, 'reset'>;
+  readonly records?: Pick<CheckStateTable<unknown>, 'reset'>;
   /** Called when a node sends a packet, after the packet has been added to the node's history. */
   sent?(seen: ObservedPacket): void;
   /** Called when a packet is delivered to a node's socket. */

@@ -7,7 +7,13 @@ import { PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { explain } from '../../../wire/explain.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
-import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type TrafficCheck } from './checker-state.js';
+import {
+  BaseTrafficCheck,
+  CheckStateTable,
+  KEEP_RECORD,
+  type ObservedPacket,
+  type TrafficCheck,
+} from './checker-state.js';
 import { findOutOfOrderField } from './field-order.js';
 
 /**
@@ -72,7 +78,7 @@ const MAX_TRACKED_PACKETS = 4_096;
 /** Checks the hop limit and forwarding of unicast packets (M2, M3 and M6). */
 export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The unicast packets that each node has received, keyed by their content. */
-  readonly records = new RecordTable<Map<string, readonly ObservedPacket<UnicastPacket>[]>>(KEEP_RECORD);
+  readonly records = new CheckStateTable<Map<string, readonly ObservedPacket<UnicastPacket>[]>>(KEEP_RECORD);
 
   arrived(seen: ObservedPacket): void {
     const { packet } = seen;
@@ -129,7 +135,7 @@ const MAX_TRACKED_SEARCHES = 1_024;
 /** Checks that a search request is forwarded with a smaller budget than it arrived with (Q3). */
 export class SearchBudgetCheck extends BaseTrafficCheck implements TrafficCheck {
   /** For each node and search, the received request with the largest budget. */
-  readonly records = new RecordTable<Map<string, ObservedPacket<SearchRequest>>>(KEEP_RECORD);
+  readonly records = new CheckStateTable<Map<string, ObservedPacket<SearchRequest>>>(KEEP_RECORD);
 
   arrived(seen: ObservedPacket): void {
     const { packet } = seen;

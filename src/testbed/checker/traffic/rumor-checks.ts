@@ -7,10 +7,10 @@
 import { hasVersionVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
+  CheckStateTable,
   KEEP_RECORD,
   type ObservedPacket,
-  RecordTable,
-  reliableNextId,
+  reportedNextId,
   type TrafficCheck,
 } from './checker-state.js';
 
@@ -38,7 +38,7 @@ interface ForwardingRecord {
 
 /** Checks that a node forwards each new rumor to a peer other than the sender (the second half of G3). */
 export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
-  readonly records = new RecordTable<ForwardingRecord>((record) => (record.pending = undefined));
+  readonly records = new CheckStateTable<ForwardingRecord>((record) => (record.pending = undefined));
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
@@ -122,9 +122,9 @@ interface RepeatedRumor {
  * Checks that a node stores a rumor with the next expected ID (the first half of G3). The node's subsequent Status
  * packets must cover the rumor.
  */
-export class AcceptanceCheck extends BaseTrafficCheck implements TrafficCheck {
+export class RumorAcceptanceCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The rumor that each node expects next, by origin. */
-  readonly records = new RecordTable<Map<string, RepeatedRumor>>();
+  readonly records = new CheckStateTable<Map<string, RepeatedRumor>>();
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to } = seen;
@@ -152,7 +152,7 @@ export class AcceptanceCheck extends BaseTrafficCheck implements TrafficCheck {
 
   private checkStatus(status: Status, seen: ObservedPacket, origin: string, record: RepeatedRumor): void {
     const { from, to, at, bytes } = seen;
-    const nextId = reliableNextId(status, origin, bytes);
+    const nextId = reportedNextId(status, origin, bytes);
     if (nextId === undefined) return;
     if (nextId > record.id) {
       this.state.violations.countPassed('G3');
@@ -191,7 +191,7 @@ interface OwnRumorRecord {
 
 /** Checks that a node numbers its own rumors without gaps (G1) and never reuses an ID for a different text (I6). */
 export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
-  readonly records = new RecordTable<OwnRumorRecord>((own) => resetMissing(own, own.missing));
+  readonly records = new CheckStateTable<OwnRumorRecord>((own) => resetMissing(own, own.missing));
 
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
@@ -205,7 +205,7 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
     if (own === undefined || !hasVersionVector(packet)) return;
-    if (reliableNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.hasAnnounced(to, own.missing))
+    if (reportedNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.hasAnnounced(to, own.missing))
       return;
     own.requests++;
     own.evidence.push(seen);
@@ -286,9 +286,9 @@ export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficChec
 }
 
 /** Checks that a node's version vector covers only rumors that the node has received (G2). */
-export class VectorCheck extends BaseTrafficCheck implements TrafficCheck {
+export class VersionVectorCheck extends BaseTrafficCheck implements TrafficCheck {
   /** For each node and origin, the first ID that has not been verified yet. All lower IDs were received. */
-  readonly records = new RecordTable<Map<string, number>>(KEEP_RECORD);
+  readonly records = new CheckStateTable<Map<string, number>>(KEEP_RECORD);
 
   sent(seen: ObservedPacket): void {
     if (hasVersionVector(seen.packet) && !this.state.node(seen.from).history.isIncomplete)
@@ -340,14 +340,14 @@ interface UnservedRequest {
  */
 export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The outstanding request for each node and requesting neighbor. */
-  readonly records = new RecordTable<UnservedRequest>();
+  readonly records = new CheckStateTable<UnservedRequest>();
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at, bytes } = seen;
     if (!hasVersionVector(packet)) return;
     const request = this.records.find(to, from);
     if (request !== undefined) {
-      const nextId = reliableNextId(packet, request.origin, bytes);
+      const nextId = reportedNextId(packet, request.origin, bytes);
       if (nextId === request.nextId) return this.countRepeat(request, seen);
       if (nextId === undefined) return;
     }
@@ -355,7 +355,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
     const node = this.state.node(to);
     if (node.upFor(at) < node.settings.ackTimeout) return;
     for (const [origin, announcedId] of node.history.announced) {
-      const nextId = reliableNextId(packet, origin, bytes);
+      const nextId = reportedNextId(packet, origin, bytes);
       if (nextId === undefined || nextId >= announcedId || nextId < 1) continue;
       // A reference node does not store route rumors, so its peers eventually stop resending them.
       if (packet.route !== undefined && !node.history.hasText(origin, nextId, origin === node.name)) continue;

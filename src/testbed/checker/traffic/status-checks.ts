@@ -2,7 +2,13 @@
 // replying once it is in sync with a peer, and flip only one coin per rumor transmission. Identifiers such as G5 refer
 // to the requirements in docs/reference/protocol.md.
 import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
-import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type TrafficCheck } from './checker-state.js';
+import {
+  BaseTrafficCheck,
+  CheckStateTable,
+  KEEP_RECORD,
+  type ObservedPacket,
+  type TrafficCheck,
+} from './checker-state.js';
 
 /**
  * Number of identical Status packets that a node must send to one neighbor within a second before a violation is
@@ -25,7 +31,7 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
    * Tracks the consecutive identical Status packets that each node has sent to each neighbor. A machine stall resets
    * the count, because queued packets then arrive in a burst.
    */
-  readonly records = new RecordTable<StatusSeries>();
+  readonly records = new CheckStateTable<StatusSeries>();
 
   sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
@@ -85,7 +91,7 @@ interface IdleLink {
  */
 export class IdleStatusCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The state for each replying node and neighbor. The counts survive a machine stall. */
-  readonly records = new RecordTable<IdleLink>(undefined, (record) => (record.pending = undefined));
+  readonly records = new CheckStateTable<IdleLink>(undefined, (record) => (record.pending = undefined));
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
@@ -153,7 +159,7 @@ interface RumorLink {
  */
 export class AcknowledgmentCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The acknowledgment state for each receiving node and sending neighbor. */
-  readonly records = new RecordTable<RumorLink>((record) => (record.pending = undefined));
+  readonly records = new CheckStateTable<RumorLink>((record) => (record.pending = undefined));
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
@@ -205,7 +211,7 @@ const SILENT_PERIODS = 5;
 /** Checks that a node sends a Status in every anti-entropy interval, regardless of other activity (A1 and A2). */
 export class AntiEntropyCheck extends BaseTrafficCheck implements TrafficCheck {
   /** For each node, the time of its last Status, or the time at which the check started waiting for one. */
-  readonly records = new RecordTable<{ readonly at: number; readonly evidence: readonly ObservedPacket[] }>();
+  readonly records = new CheckStateTable<{ readonly at: number; readonly evidence: readonly ObservedPacket[] }>();
 
   sent(seen: ObservedPacket): void {
     if (seen.packet.kind !== 'status') return;
@@ -248,7 +254,7 @@ const MIN_TRANSMISSIONS = 80;
 const MIN_REDUNDANT_FRACTION = 0.8;
 
 /**
- * Highest `coin` setting for which `CoinCheck` runs. With a higher probability of heads, a correct node could reach
+ * Highest `coin` setting for which `CoinFlipCheck` runs. With a higher probability of heads, a correct node could reach
  * `MIN_REDUNDANT_FRACTION` by chance.
  */
 const MAX_FAIR_COIN = 0.55;
@@ -268,11 +274,11 @@ interface SendRecord {
  * Checks that a node flips one coin per rumor transmission (G13), so that it does not keep sending a rumor to peers
  * that already have it.
  */
-export class CoinCheck extends BaseTrafficCheck implements TrafficCheck {
+export class CoinFlipCheck extends BaseTrafficCheck implements TrafficCheck {
   /** How often each node has sent each rumor. */
-  readonly records = new RecordTable<Map<string, SendRecord>>(KEEP_RECORD);
+  readonly records = new CheckStateTable<Map<string, SendRecord>>(KEEP_RECORD);
   /** The last Status that each node received from each neighbor. Recorded only if G13 is strict. */
-  private readonly lastStatuses = new RecordTable<ObservedPacket>();
+  private readonly lastStatuses = new CheckStateTable<ObservedPacket>();
 
   arrived(seen: ObservedPacket): void {
     if (hasVersionVector(seen.packet) && this.state.isStrict('G13')) this.lastStatuses.set(seen, seen.to, seen.from);

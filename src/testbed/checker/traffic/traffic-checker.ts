@@ -7,7 +7,7 @@
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
-import { escapeInvisible, LineFormatter, PRINTED_KINDS } from '../../../node/logging/line-formatter.js';
+import { escapeInvisible, LineFormatter, PRINTED_EVENT_KINDS } from '../../../node/logging/line-formatter.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
 import type {
   NetworkObserver,
@@ -24,14 +24,20 @@ import {
 } from './checker-state.js';
 import { DatagramCheck, HopLimitCheck, SearchBudgetCheck } from './datagram-checks.js';
 import {
-  AcceptanceCheck,
   ForwardedRumorCheck,
   MissingRumorCheck,
   MongeringCheck,
   OwnRumorCheck,
-  VectorCheck,
+  RumorAcceptanceCheck,
+  VersionVectorCheck,
 } from './rumor-checks.js';
-import { AcknowledgmentCheck, AntiEntropyCheck, CoinCheck, IdleStatusCheck, StatusLoopCheck } from './status-checks.js';
+import {
+  AcknowledgmentCheck,
+  AntiEntropyCheck,
+  CoinFlipCheck,
+  IdleStatusCheck,
+  StatusLoopCheck,
+} from './status-checks.js';
 
 interface TrafficCheckerOptions extends NodeDirectory {
   /** Whether rumors spread by rumor mongering rather than by another dissemination strategy. */
@@ -61,9 +67,16 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     this.datagramCheck = new DatagramCheck(state);
     const statusChecks = [AcknowledgmentCheck, MissingRumorCheck, StatusLoopCheck, IdleStatusCheck, AntiEntropyCheck];
     this.checks = [
-      ...[OwnRumorCheck, VectorCheck, ForwardedRumorCheck, AcceptanceCheck, HopLimitCheck, SearchBudgetCheck],
+      ...[
+        OwnRumorCheck,
+        VersionVectorCheck,
+        ForwardedRumorCheck,
+        RumorAcceptanceCheck,
+        HopLimitCheck,
+        SearchBudgetCheck,
+      ],
       ...(options.usesStatusExchange ? statusChecks : []),
-      ...(options.usesMongering ? [MongeringCheck, CoinCheck] : []),
+      ...(options.usesMongering ? [MongeringCheck, CoinFlipCheck] : []),
     ].map((CheckClass) => new CheckClass(state));
   }
 
@@ -145,7 +158,7 @@ export class RecentOutput {
     if (engine.kind === 'processes') return;
     engine.observe({
       onEvent: (at, node, event) => this.addEvent(node, { at, event }),
-      wants: (kind) => PRINTED_KINDS.has(kind),
+      wants: (kind) => PRINTED_EVENT_KINDS.has(kind),
     });
   }
 

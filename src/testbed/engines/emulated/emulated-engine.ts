@@ -10,11 +10,11 @@ import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
-import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
+import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
 import { createConnections } from '../connections.js';
-import { type Engine, memoryLostError, type Neighbors, type NetworkCounts, selfLinkError } from '../engine.js';
+import { cannotKeepStateError, type Engine, type Neighbors, type NetworkCounts, selfLinkError } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import type {
   DatagramObserver,
@@ -126,7 +126,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   async restart(index: number, requested: RestartMemory): Promise<void> {
     // A node that exited because its disk failed has already lost its in-memory state.
     const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested;
-    if (memory === 'kept' && this.externalNode(index) !== undefined) throw memoryLostError(this.names[index] as string);
+    if (memory === 'kept' && this.externalNode(index) !== undefined)
+      throw cannotKeepStateError(this.names[index] as string);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
     if (memory === 'kept') this.resumeWithMemory(index, 'restarted');
@@ -458,7 +459,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   programOf(index: number): ExternalProgram | undefined {
-    return programFor(this.nodes.at(index).scenarioNode, this.options.programs);
+    return programForNode(this.nodes.at(index).scenarioNode, this.options.programs);
   }
 
   observe(observer: NetworkObserver): () => void {

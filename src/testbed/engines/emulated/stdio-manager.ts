@@ -7,7 +7,7 @@ import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { NodeEvent } from '../../../core/protocol/events.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
-import { courseOf, type ExternalProgram } from '../../scenario/programs/external-program.js';
+import { courseOfProgram, type ExternalProgram } from '../../scenario/programs/external-program.js';
 import type { Neighbors, PrintedLine } from '../engine.js';
 import { ExternalNode, type ExternalNodeInit, ExternalNodeRecord } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
@@ -102,7 +102,7 @@ export class StdioNodeManager {
     const { addresses } = network;
     const host: StdioDriverHost = {
       addresses,
-      format: courseOf(program).datagrams,
+      format: courseOfProgram(program).datagrams,
       send: (data, to) => {
         if (network.areLinked(index, to)) network.transmit(data, network.peer(to), data.length);
       },

@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
-import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
+import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
 import type { OutputLine } from '../../supervisor/protocol.js';
@@ -79,7 +79,7 @@ export class ProcessEngine extends SocketEngine {
   }
 
   protected startNode(init: NodeInit): Promise<NodeInstance> {
-    const program = programFor(init, this.options.programs);
+    const program = programForNode(init, this.options.programs);
     if (program !== undefined) {
       const launcher = (this.launcher ??= this.createLauncher(this.supervisor));
       return this.startSemaphore.run(() => launcher.launch(init, program));

@@ -19,7 +19,7 @@ import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { type Engine, memoryLostError, type Neighbors, selfLinkError } from '../engine.js';
+import { cannotKeepStateError, type Engine, type Neighbors, selfLinkError } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import {
@@ -346,7 +346,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   private async recover(node: number, slot: NodeSlot): Promise<void> {
     const instance = slot.instance as NodeInstance;
-    if (instance.recover === undefined) throw memoryLostError(slot.scenarioNode.name);
+    if (instance.recover === undefined) throw cannotKeepStateError(slot.scenarioNode.name);
     await instance.recover();
     await this.attach(node, instance);
     await slot.resume(instance);

@@ -12,7 +12,7 @@ import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js'
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { formatShellWord } from '../../scenario/programs/commands.js';
 import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/programs/external-program.js';
-import { programFailed, type SupervisorClient } from '../../supervisor/process-handle.js';
+import { programFailedError, type SupervisorClient } from '../../supervisor/process-handle.js';
 import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { findRecipe } from './recipes/find-recipe.js';
 import { SKIPPED_DIRECTORIES } from './recipes/recipe.js';
@@ -195,7 +195,7 @@ export async function runBuild(
     const missingTool =
       kind === 'build' ? findMissingDependency([...output, exit.reason].join('\n'), directory) : undefined;
     const first = output.find((text) => /^[^\s:]+:\d+/.test(text)) ?? output[0] ?? 'no output';
-    throw programFailed(
+    throw programFailedError(
       what,
       { ...exit, timedOut: isTimeoutOrFetch, reason: `${first} (${command}: ${exit.reason})` },
       {

@@ -14,13 +14,13 @@ import { join } from 'node:path';
 import { invalidRequest, type PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import {
-  courseOf,
+  courseOfProgram,
   type ExternalProgram,
   hasSockets,
   type ProgramAssignment,
 } from '../../scenario/programs/external-program.js';
 import { findBuiltProgram } from '../../supervisor/built-program.js';
-import { SupervisorClient, splitFailure } from '../../supervisor/process-handle.js';
+import { SupervisorClient, splitFailureMessage } from '../../supervisor/process-handle.js';
 import type { LaunchOptions } from '../../supervisor/protocol.js';
 import { prepareSandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { removeDirectory } from '../../supervisor/supervisor.js';
@@ -151,7 +151,7 @@ export class ExternalPrograms {
       await this.build({ ...program, directory, isInPlace: false, files: {}, fetch: commands, build: [] });
       return metadata['missingTool'];
     } catch (error) {
-      const { title, lines } = splitFailure((error as Error).message);
+      const { title, lines } = splitFailureMessage((error as Error).message);
       return lines.map((line) => line.trim()).join('; ') || title;
     }
   }
@@ -175,7 +175,7 @@ export class ExternalPrograms {
     const buildDirectory = isInPlace ? directory : join(await this.rootDirectory(), `build-${number}`);
     if (!isInPlace) {
       await copyDirectory(directory, buildDirectory);
-      for (const name of courseOf(program).programs?.directories ?? [])
+      for (const name of courseOfProgram(program).programs?.directories ?? [])
         await mkdir(join(buildDirectory, name)).catch(() => {}); // Ignore the error if the directory already exists.
     }
     await runBuild(program, buildDirectory, this.supervisor);

@@ -1,6 +1,6 @@
 import { StdioNodeManager, type StdioNodeSupport } from '../../engines/emulated/stdio-manager.js';
 import type { EngineOptions } from '../../engines/options.js';
-import { programFor } from '../../scenario/programs/external-program.js';
+import { programForNode } from '../../scenario/programs/external-program.js';
 import { ProgramPool } from './program-pool.js';
 
 /**
@@ -16,7 +16,7 @@ export async function openPrograms(options: EngineOptions): Promise<StdioNodeSup
     // Close the pool only if it was created here. A starter that the caller provided must outlive this network.
     await ownPool?.close();
   };
-  const chosen = nodes.flatMap((node) => programFor(node, programs) ?? []);
+  const chosen = nodes.flatMap((node) => programForNode(node, programs) ?? []);
   // Include programs that no node uses yet, because nodes that join later may need them.
   const all = new Set([...programs.map(({ program }) => program), ...chosen]);
   try {

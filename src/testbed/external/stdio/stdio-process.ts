@@ -15,7 +15,7 @@ import type {
   StartEvent,
 } from '../../engines/stdio-protocol.js';
 import type { ProgramLimits } from '../../scenario/programs/external-program.js';
-import { programFailed } from '../../supervisor/process-handle.js';
+import { programFailedError } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import type { StepWatchdog } from './step-watchdog.js';
 
@@ -115,7 +115,7 @@ export class StdioProcess implements ProgramProcess {
         `did not finish its step within ${limit / 1_000} s; it must write {"done":true} after its actions and flush its output`,
       );
     if (line === undefined)
-      throw programFailed(`${this.name} exited`, { reason: 'the supervisor was terminated', lines: [] });
+      throw programFailedError(`${this.name} exited`, { reason: 'the supervisor was terminated', lines: [] });
     if (line.startsWith(EXIT_REPORT_PREFIX)) throw this.exitError(line);
     lines.push(line);
     try {
@@ -127,7 +127,10 @@ export class StdioProcess implements ProgramProcess {
 
   private exitError(report: string): PeersterError {
     const { ended, lines } = JSON.parse(report) as { ended: string; lines: readonly string[] };
-    return programFailed(`${this.name} exited`, { reason: ended, lines: lines.map((text) => ({ wall: 0, text })) });
+    return programFailedError(`${this.name} exited`, {
+      reason: ended,
+      lines: lines.map((text) => ({ wall: 0, text })),
+    });
   }
 
   private describe({ message }: Error, now: number, event: string): PeersterError {

@@ -9,7 +9,7 @@ import { InlineWorker } from '../../../node/inline-worker.js';
 
 /** Interrupts the main thread's blocking wait if a program does not finish its step in time. */
 export class StepWatchdog {
-  private readonly shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(WATCHDOG_SLOTS).length));
+  private readonly shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(WATCHDOG_ARRAY_INDEXES).length));
   private readonly thread: InlineWorker;
 
   /** @param directory The directory that contains each program's pipes, named `NUMBER.in` and `NUMBER.out`. */
@@ -20,7 +20,7 @@ export class StepWatchdog {
 
   /** Whether the current step has exceeded its time limit. */
   get hasTimedOut(): boolean {
-    return Atomics.load(this.shared, WATCHDOG_SLOTS.lateStep) === this.shared[WATCHDOG_SLOTS.step];
+    return Atomics.load(this.shared, WATCHDOG_ARRAY_INDEXES.lateStep) === this.shared[WATCHDOG_ARRAY_INDEXES.step];
   }
 
   /**
@@ -30,9 +30,9 @@ export class StepWatchdog {
    */
   begin(process: number, limit: number): void {
     const { shared } = this;
-    shared[WATCHDOG_SLOTS.limit] = limit;
-    shared[WATCHDOG_SLOTS.process] = process;
-    if ((shared[WATCHDOG_SLOTS.step] as number) % 2 === 0) Atomics.add(shared, WATCHDOG_SLOTS.step, 1);
+    shared[WATCHDOG_ARRAY_INDEXES.limit] = limit;
+    shared[WATCHDOG_ARRAY_INDEXES.process] = process;
+    if ((shared[WATCHDOG_ARRAY_INDEXES.step] as number) % 2 === 0) Atomics.add(shared, WATCHDOG_ARRAY_INDEXES.step, 1);
   }
 
   /** Runs `step`, a function that blocks until the program finishes its step, under the time limit. */
@@ -41,7 +41,7 @@ export class StepWatchdog {
     try {
       return step();
     } finally {
-      Atomics.add(this.shared, WATCHDOG_SLOTS.step, 1);
+      Atomics.add(this.shared, WATCHDOG_ARRAY_INDEXES.step, 1);
     }
   }
 
@@ -54,7 +54,7 @@ export class StepWatchdog {
  * Indexes into the Int32Array that the main thread shares with the worker. `step` is a counter that is odd while a step
  * is in progress. `lateStep` is the counter value of the last step that timed out.
  */
-export const WATCHDOG_SLOTS = { step: 0, limit: 1, process: 2, lateStep: 3 } as const;
+export const WATCHDOG_ARRAY_INDEXES = { step: 0, limit: 1, process: 2, lateStep: 3 } as const;
 
 /** Cumulative time that a process has spent running and waiting for a CPU, in milliseconds. */
 type ProcessTimes = readonly [ran: number, waited: number];

@@ -71,7 +71,7 @@ class LoggedRun implements RunObserver {
   }
 
   wants(kind: EventKind): boolean {
-    return isDescribed(kind);
+    return isShiVizEventKind(kind);
   }
 
   onEvent(at: number, node: number, event: NodeEvent): void {
@@ -165,12 +165,13 @@ const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   dropped: ({ reason }) => `drops the packet: ${reason}`,
 };
 
-export function isDescribed(kind: EventKind): boolean {
+export function isShiVizEventKind(kind: EventKind): boolean {
   return kind in DESCRIPTIONS;
 }
 
 /**
- * Describes a node event, as a phrase that follows the node's name. `isDescribed` must be true for the event's kind.
+ * Describes a node event, as a phrase that follows the node's name. `isShiVizEventKind` must be true for the event's
+ * kind.
  */
 export function describeEvent(event: NodeEvent): string {
   return (DESCRIPTIONS[event.kind] as (event: NodeEvent) => string)(event);

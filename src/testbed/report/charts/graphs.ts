@@ -11,7 +11,7 @@ import {
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
 import { formatNumber } from '../../../core/format.js';
 import { escapeMarkup, formatCoordinate, wrapInSvg } from '../format.js';
-import { LabelPlacer, positionsAround } from './labels.js';
+import { LabelPlacer, labelPositionsAround } from './labels.js';
 
 /** The delivery of a rumor to a node. `from` is undefined for the node that published it. */
 export interface Infection {
@@ -80,7 +80,7 @@ function renderDiagram(description: string, background: string, links: string, d
   const names =
     dots.length > MAX_LABELED_NODES
       ? []
-      : dots.map(({ name, x, y }) => placer.place(name, 'tick', positionsAround(x, y)));
+      : dots.map(({ name, x, y }) => placer.place(name, 'tick', labelPositionsAround(x, y)));
   const content = `${background}<path class="link" d="${links}"/>${circles.join('')}${names.join('')}`;
   return wrapInSvg(
     SIZE_PX,

@@ -50,7 +50,7 @@ export class LabelPlacer {
 }
 
 /** Returns the candidate label positions above, below, to the right and to the left of a dot. */
-export function positionsAround(x: number, y: number): LabelPosition[] {
+export function labelPositionsAround(x: number, y: number): LabelPosition[] {
   return [
     { x, y: y - 9, anchor: 'middle' },
     { x, y: y + 18, anchor: 'middle' },

@@ -108,7 +108,7 @@ export function formatInterval({ interval }: Estimate): string {
 const STOPPING_METRIC: MetricColumn = 'time_to_100_ms';
 
 /** Minimum number of runs for each parameter combination, even if the result is precise enough sooner. */
-export const MIN_RUNS = 32;
+export const MIN_RUNS_PER_COMBINATION = 32;
 
 /**
  * Number of times that precision is checked while the run count doubles. The number is small because every check risks
@@ -123,7 +123,10 @@ const CHECKS_PER_DOUBLING = 2;
  * @param runs All finished runs of the combination, in seed order.
  */
 export function isPreciseEnough(runs: readonly SweepRun[], fraction: number): boolean {
-  if (runs.length < MIN_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / CHECKS_PER_DOUBLING) !== 0)
+  if (
+    runs.length < MIN_RUNS_PER_COMBINATION ||
+    runs.length % (2 ** Math.floor(Math.log2(runs.length)) / CHECKS_PER_DOUBLING) !== 0
+  )
     return false;
   const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[STOPPING_METRIC]));
   // Equal bounds are always precise enough. This includes two infinite bounds, which mean that typical runs never reach

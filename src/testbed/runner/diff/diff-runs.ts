@@ -14,7 +14,7 @@ import {
   describeChange,
   describeEvent,
   describeSend,
-  isDescribed,
+  isShiVizEventKind,
 } from '../../recording/capture/shiviz-log.js';
 import type { ScenarioRun } from '../../report/results.js';
 import type { Scenario } from '../../scenario/scenario.js';
@@ -242,7 +242,7 @@ function createTraceObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserve
   const addEvent = (at: number, node: number, text: string): void =>
     add(nodes.nameOf(node), { at, order: order++, kind: 'event', text });
   return {
-    wants: isDescribed,
+    wants: isShiVizEventKind,
     sent: (at, from, to, bytes) =>
       add(nodes.nameOf(from), { at, order: order++, kind: 'sent', peer: nodes.nameOf(to), bytes }),
     arrived: (at, from, to, bytes) =>

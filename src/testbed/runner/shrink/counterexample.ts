@@ -21,11 +21,11 @@ import { encodeEventLine, truncateLine } from '../../external/stdio/stdio-proces
 import { renderSequenceDiagram } from '../../report/charts/sequence.js';
 import { COURSE_2018, datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP } from '../../scenario/links/link-rule.js';
-import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
+import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import { addedNodes, type Scenario } from '../../scenario/scenario.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
-import { splitFailure } from '../../supervisor/process-handle.js';
+import { splitFailureMessage } from '../../supervisor/process-handle.js';
 import { canonicalizeDatagram } from '../diff/diff-runs.js';
 import type { ScenarioRunner } from '../scenario-runner.js';
 import { nodeNames, shrinkList } from './search.js';
@@ -283,7 +283,7 @@ class CounterexampleBuilder {
   /** Builds a counterexample for a program that exited or violated the stdio protocol while handling an event. */
   fromProgramFailure(name: string, inputs: readonly Input[], event: ProgramEvent, { message }: Error): Counterexample {
     const given = [...inputs, event].slice(-MAX_EVIDENCE_STEPS).map((each) => this.describeInput(each, name));
-    const text = splitFailure(message).title.replace(`${name} `, '');
+    const text = splitFailureMessage(message).title.replace(`${name} `, '');
     const end: CounterexampleStep = { at: event.now, from: name, text, kind: 'wrong' };
     return this.assemble('the stdio protocol, which requires a valid response to every event', [...given, end]);
   }
@@ -304,7 +304,7 @@ class CounterexampleBuilder {
     const { start } = instance;
     const own = this.names.indexOf(start.name);
     const { now: startedAt, ...startParameters } = start; // Time in the replay starts at 0 when the instance starts.
-    const program = programFor({ name: start.name }, this.scenario.programs) as ExternalProgram;
+    const program = programForNode({ name: start.name }, this.scenario.programs) as ExternalProgram;
     let driver: StdioNodeDriver | undefined;
     const network = EmulatedEngine.open({
       links: this.links,

@@ -11,7 +11,7 @@ import { checkScenario, initialStateOf } from '../../scenario/checks/scenario.js
 import { type Fault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
 import { getLinkSelectorDefinition, type LinkSelector } from '../../scenario/faults/link-selector.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
-import { addedNodes, hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
+import { addedNodes, hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
 import { strategyOf } from '../../scenario/strategy.js';
 import { removeConflictingEntries } from '../../scenario/timeline/plan-timeline.js';
 import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
@@ -106,7 +106,7 @@ export function withoutNodes(scenario: Scenario, removed: Names): Scenario | und
   return {
     ...scenario,
     nodes: scenario.nodes.filter(({ name }) => !removed.has(name)),
-    topology: bridgeLinks(scenario.topology, removed),
+    topology: reconnectAroundRemovedNodes(scenario.topology, removed),
     describedLinks: scenario.describedLinks.filter(({ ends }) => !ends.some((end) => removed.has(end))),
     overrides: scenario.overrides.flatMap((each) => withRemaining(each, removed)),
     programs: scenario.programs.flatMap((each) => withRemaining(each, removed)),
@@ -167,7 +167,7 @@ function actionWithout(action: TimelineAction, removed: Names): TimelineAction[]
 type Link = readonly [string, string];
 
 /** Removes the links of the removed nodes and adds direct links where needed to preserve connectivity. */
-export function bridgeLinks(links: readonly Link[], removed: ReadonlySet<string>): readonly Link[] {
+export function reconnectAroundRemovedNodes(links: readonly Link[], removed: ReadonlySet<string>): readonly Link[] {
   const retained = links.filter(([a, b]) => !removed.has(a) && !removed.has(b));
   const parts = new DisjointSets();
   for (const [a, b] of retained) parts.union(a, b);
@@ -330,7 +330,7 @@ function spaceEvenly(scenario: Scenario, gap: number): Scenario {
  */
 function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
   const end = (listEventTimes(scenario).at(-1) ?? 0) + ms;
-  if (end >= latestEnd(scenario)) return undefined;
+  if (end >= latestEndTimeMs(scenario)) return undefined;
   return {
     ...scenario,
     end: scenario.end.kind === 'at' ? { kind: 'at', ms: end } : { kind: 'converged', timeout: end },
@@ -420,7 +420,7 @@ export class ShrinkSearch {
     try {
       const scenario = await proposed;
       if (scenario === undefined || signal.aborted) return false;
-      return await this.compare(withValidTimeline(scenario));
+      return await this.compare(withoutTimelineConflicts(scenario));
     } catch (error) {
       // The candidate is invalid, or the search has been stopped.
       if (error instanceof PeersterError || signal.aborted) return false;
@@ -498,7 +498,7 @@ export async function shrinkList<T>(
 }
 
 /** Removes timeline entries that conflict with the rest, for example the restart of a node whose crash was removed. */
-export function withValidTimeline(scenario: Scenario): Scenario {
+export function withoutTimelineConflicts(scenario: Scenario): Scenario {
   return {
     ...scenario,
     timeline: removeConflictingEntries(scenario.timeline, initialStateOf(scenario, linksOf(scenario))),

@@ -1,6 +1,7 @@
 // Reduces a failing scenario to a minimal reproduction, for `peerster network shrink`.
 //
-// 1. `makeExplicit` expands generated topologies, workloads, churn and mobility into individually removable items.
+// 1. `expandGeneratedEvents` expands generated topologies, workloads, churn and mobility into individually removable
+//    items.
 // 2. The search in search.ts alternates between removing items and simplifying values until nothing changes.
 // 3. The failure is explained, by a counterexample if an external node misbehaved, or otherwise by the point at which
 //    the failure became inevitable.
@@ -16,7 +17,7 @@ import { ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
 import { formatNames, matchesPatterns } from '../../scenario/node-patterns.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
-import { hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
+import { hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';
 import { pairKey, planTimeline } from '../../scenario/timeline/plan-timeline.js';
 import { describeAction, type TimelineAction, type TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
@@ -25,7 +26,7 @@ import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { publicationTimes, type Workload } from '../../scenario/workload.js';
 import { withProgramPool } from '../open-network.js';
 import type { ScenarioRunner } from '../scenario-runner.js';
-import { currentState } from '../timeline-executor.js';
+import { currentNetworkState } from '../timeline-executor.js';
 import { buildCounterexample, type Counterexample } from './counterexample.js';
 import {
   type FailingScenario,
@@ -33,7 +34,7 @@ import {
   ShrinkSearch,
   type ShrinkSearchOptions,
   simplify,
-  withValidTimeline,
+  withoutTimelineConflicts,
 } from './search.js';
 import {
   isSameFailure,
@@ -52,8 +53,8 @@ interface ShrinkOptions extends ShrinkSearchOptions {
 
 export interface ShrinkResult {
   /**
-   * The scenario from which the search started. This is the result of `makeExplicit` if that result fails in the same
-   * way, and the input scenario otherwise.
+   * The scenario from which the search started. This is the result of `expandGeneratedEvents` if that result fails in
+   * the same way, and the input scenario otherwise.
    */
   readonly original: FailingScenario;
   readonly smallest: FailingScenario;
@@ -164,11 +165,11 @@ function tryFindFailurePoint(
 }
 
 /**
- * Applies `makeExplicit` to a scenario and returns the result if it fails in the same way. Otherwise, returns the
- * original scenario, which cannot be shrunk as far.
+ * Applies `expandGeneratedEvents` to a scenario and returns the result if it fails in the same way. Otherwise, returns
+ * the original scenario, which cannot be shrunk as far.
  */
 async function tryMakeExplicit(original: FailingScenario, options: TrialOptions): Promise<FailingScenario> {
-  const scenario = await makeExplicit(original.scenario, options);
+  const scenario = await expandGeneratedEvents(original.scenario, options);
   const failure = await runTrial(scenario, options);
   return failure !== undefined && isSameFailure(failure, original.failure) ? { scenario, failure } : original;
 }
@@ -196,7 +197,7 @@ export function sizeOf(scenario: Scenario): ScenarioSize {
 }
 
 function countMessages(workload: Workload, scenario: Scenario): number {
-  const { from, end = latestEnd(scenario) } = workload;
+  const { from, end = latestEndTimeMs(scenario) } = workload;
   const senders = from === 'any' ? 1 : scenario.nodes.filter(({ name }) => matchesPatterns(from, name)).length;
   return senders * Array.from(publicationTimes({ ...workload, end }, new Random(scenario.seed ?? 1))).length;
 }
@@ -224,7 +225,7 @@ export async function findFailurePoint(
   fails: (scenario: Scenario) => Promise<boolean>,
 ): Promise<FailurePoint | undefined> {
   if (!(await fails(scenario))) return undefined;
-  const end = latestEnd(scenario) + 1;
+  const end = latestEndTimeMs(scenario) + 1;
   const failsIfHealedAt = (at: number): Promise<boolean> => fails(healFrom(scenario, at));
   const failsIfSilentFrom = (at: number): Promise<boolean> => fails(stopPublishingFrom(healFrom(scenario, 0), at));
   const needsFault = !(await failsIfHealedAt(0));
@@ -350,7 +351,7 @@ function healFrom(scenario: Scenario, at: number): Scenario {
     ...harmful.map(({ id }) => ({ do: 'heal' as const, ids: [id] })),
     ...repairsOf(before, memory),
   ];
-  return withValidTimeline({
+  return withoutTimelineConflicts({
     ...scenario,
     links,
     timeline: [
@@ -407,7 +408,7 @@ interface Message {
  * Returns a scenario that produces the same run for the given seed but lists every link, message, churn event and
  * mobility event explicitly. The shrinker can then remove each item individually.
  */
-export async function makeExplicit(scenario: Scenario, options: TrialOptions): Promise<Scenario> {
+export async function expandGeneratedEvents(scenario: Scenario, options: TrialOptions): Promise<Scenario> {
   /** The messages that clients submitted during the run. */
   const published: { readonly at: number; readonly node: number; readonly text: string }[] = [];
   let explicit = scenario;
@@ -467,7 +468,7 @@ function withExplicitStructure(
     attached: [],
     topology: toLinkList(initialLinks, engine.names),
     links: faults.list().map(withSequenceAsId),
-    timeline: toSteps(planTimeline(planned.timeline, currentState(engine, faults))),
+    timeline: toSteps(planTimeline(planned.timeline, currentNetworkState(engine, faults))),
     churn: [],
     mobility: undefined,
     pcap: undefined,

@@ -6,7 +6,7 @@ import { getMetric, summarizeCustomMetrics } from '../../report/results.js';
 import { SWEEP_METRICS, type SweepRun } from '../../report/sweep/metrics.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import { runAll } from '../run-all.js';
+import { runScenarioRepeatedly } from '../run-all.js';
 import type { PlannedRun } from './sweep-directory.js';
 
 /** Executes sweep runs one at a time. */
@@ -68,7 +68,12 @@ export async function executeSweepRun(
   { scenario, engine, seed }: SweepRunRequest,
   signal?: AbortSignal,
 ): Promise<SweepRun> {
-  const { runs } = await runAll(scenario, { engine, seed, runs: 1, ...(signal !== undefined && { signal }) });
+  const { runs } = await runScenarioRepeatedly(scenario, {
+    engine,
+    seed,
+    runs: 1,
+    ...(signal !== undefined && { signal }),
+  });
   const { report, assertionResults, result } = runs[0];
   const failed = assertionResults.filter(({ passed }) => !passed).map(({ assertion }) => assertion);
   const measures = SWEEP_METRICS.map(({ column, number }) => [column, getMetric(report, number)]);

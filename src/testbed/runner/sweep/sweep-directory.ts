@@ -16,7 +16,7 @@ import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../..
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/metrics.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/overrides.js';
+import { type FileOverride, findOverrideKeyPath, parseAssignment } from '../../scenario/yaml/overrides.js';
 import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';
 
 /** Defines the runs of a sweep: every combination of parameter values, each with the same seeds. */
@@ -70,7 +70,7 @@ export function countCombinations(parameters: readonly SweepParameter[]): number
 }
 
 /** Returns all planned runs of a sweep, ordered by run number. */
-export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedRun[] {
+export function listPlannedRuns({ parameters, seed, runs }: SweepPlan): readonly PlannedRun[] {
   const combinations = countCombinations(parameters);
   return Array.from({ length: combinations * runs }, (_, number) => ({
     number,
@@ -83,7 +83,7 @@ export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedR
  * Returns the 1-based number of the shard that a run belongs to. Consecutive runs are assigned round-robin, with a
  * pseudorandom starting shard in each round, so that every shard gets a mix of slow and fast combinations.
  */
-export function shardOf(number: number, shards: number): number {
+export function shardForRunNumber(number: number, shards: number): number {
   const offset = new Random(Math.floor(number / shards)).below(shards);
   return ((number + offset) % shards) + 1;
 }
@@ -93,7 +93,7 @@ export function shardOf(number: number, shards: number): number {
  * stopping rule needs all of their results.
  */
 export function shardOfRun({ until }: SweepPlan, { number, combination }: PlannedRun, shards: number): number {
-  return shardOf(until === undefined ? number : combination, shards);
+  return shardForRunNumber(until === undefined ? number : combination, shards);
 }
 
 /** The values of a parameter as CSV cells, with their common unit. */
@@ -138,7 +138,7 @@ export function parseParameter(text: string): SweepParameter {
   const { name, values } = parseAssignment(text);
   const instead = FIXED_KEYS[name];
   if (instead !== undefined) throw invalidRequest(`cannot vary ${name}: ${instead}`);
-  const [part, setting] = findPath(name);
+  const [part, setting] = findOverrideKeyPath(name);
   const { unit, cells } = toCsvCells(values, part === 'settings' ? unitOfSetting(setting) : undefined);
   const duplicate = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
   if (duplicate !== undefined)
@@ -148,7 +148,7 @@ export function parseParameter(text: string): SweepParameter {
 
 /** Throws INVALID_REQUEST if two parameters refer to the same key of the network file. */
 export function checkParameters(parameters: readonly SweepParameter[]): void {
-  const paths = parameters.map(({ name }) => findPath(name).join('.'));
+  const paths = parameters.map(({ name }) => findOverrideKeyPath(name).join('.'));
   const duplicate = parameters.find((_, at) => paths.indexOf(paths[at] as string) < at);
   if (duplicate !== undefined)
     throw invalidRequest(`parameter ${duplicate.name} is specified twice; put all of its values in one list`);
@@ -282,8 +282,8 @@ function readProvenance(path: string): SweepProvenance | undefined {
  */
 export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly PlannedRun[] {
   const { until } = plan;
-  if (until === undefined) return runsOf(plan);
-  return groupByCombination(runsOf(plan)).flatMap((runs) => [...yieldRunsUntilPrecise(runs, until, finished)]);
+  if (until === undefined) return listPlannedRuns(plan);
+  return groupByCombination(listPlannedRuns(plan)).flatMap((runs) => [...yieldRunsUntilPrecise(runs, until, finished)]);
 }
 
 /**

@@ -17,11 +17,11 @@ import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fau
 import { createMatcher, describeLinks } from '../faults/link-selector.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
-import { courseOf, courseOfNetwork, needsRecipe, programFor } from '../programs/external-program.js';
+import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
 import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../programs/program-check.js';
-import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
+import { addedNodes, latestEndTimeMs, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
-import { checkSettingsApply, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
+import { checkSettingsAffectStrategy, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
 import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -165,7 +165,7 @@ function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
 
 function* unusedSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const each of settingsWithoutStrategy(scenario))
-    yield* catchProblems(each, () => checkSettingsApply(each, strategyOf(scenario)));
+    yield* catchProblems(each, () => checkSettingsAffectStrategy(each, strategyOf(scenario)));
 }
 
 /** Reports invalid or duplicate node names, invalid settings, and overrides that match no node. */
@@ -193,7 +193,7 @@ const MAX_TIMELINE_PROBLEMS = 20;
  * time. If `links` is undefined, no nodes are considered linked initially.
  */
 function* timelineProblems(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
-  const end = latestEnd(scenario);
+  const end = latestEndTimeMs(scenario);
   for (const entry of scenario.timeline)
     if (entry.at > end)
       yield {
@@ -258,7 +258,7 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
       message: 'the scenario has assertions but publishes no messages; add a workload or remove "assert"',
     };
   for (const where of scenario.assertions)
-    for (const message of problemsOfAssertion(where, names, requirements, latestEnd(scenario)))
+    for (const message of problemsOfAssertion(where, names, requirements, latestEndTimeMs(scenario)))
       yield { where, message };
 }
 
@@ -307,7 +307,7 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
   if (unknown.length > 0) yield `invalid "from" value: no node matches ${unknown.join(', ')}`;
   if (process.every === 0) yield 'the interval between messages must be greater than 0 ms';
   if (end !== undefined && end < start) yield `the workload ends at ${end} ms, before it starts at ${start} ms`;
-  if (start > latestEnd(scenario))
+  if (start > latestEndTimeMs(scenario))
     yield `the workload starts at ${start} ms, after the end of the run; start it earlier or extend the run`;
   if (end === undefined && messages === undefined && scenario.end.kind === 'converged')
     yield 'the workload never ends; set "messages" or "until" on the workload, or set the top-level "end" key';
@@ -408,14 +408,14 @@ function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
 export function checkProtocols(scenario: Scenario): void {
   // Skip programs whose protocol is not known until their source files have been inspected.
   const known = scenario.programs.filter(({ program }) => !needsRecipe(program) || program.interface !== 'sockets');
-  const courses = [...new Set(known.map(({ program }) => courseOf(program)))];
+  const courses = [...new Set(known.map(({ program }) => courseOfProgram(program)))];
   if (courses.length > 1 || (hasBuiltInNodes(scenario) && courses.some(({ usesPeersterProtocol: isOurs }) => !isOurs)))
     throw invalidSetting(MIXED_PROTOCOLS_MESSAGE);
 }
 
 /** Reports whether at least one node runs the built-in Peerster implementation instead of an external program. */
 export function hasBuiltInNodes({ programs, nodes }: Scenario): boolean {
-  return nodes.some((node) => programFor(node, programs) === undefined);
+  return nodes.some((node) => programForNode(node, programs) === undefined);
 }
 
 /**
@@ -456,7 +456,7 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
 function* lateChurn(scenario: Scenario): Generator<string> {
   for (const churn of scenario.churn) {
     if (churn.kind !== 'trace') continue;
-    const end = Math.min(churn.until, latestEnd(scenario)) - churn.from;
+    const end = Math.min(churn.until, latestEndTimeMs(scenario)) - churn.from;
     yield* noteLateEvents('churn trace events', churn.entries, end, 'churn');
   }
 }
@@ -501,7 +501,7 @@ function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boo
  * @throws INVALID_SETTING if a node, including a node that joins later, is missing from the node list.
  * @throws UNSUPPORTED if the scenario uses a feature that attached nodes do not support.
  */
-export function checkAttached({ attached, nodes, timeline, links, programs }: Scenario): void {
+export function checkAttachedScenario({ attached, nodes, timeline, links, programs }: Scenario): void {
   if (attached.length === 0)
     throw invalidSetting(
       'the attached engine requires a node list; pass --attach FILE, or create the file that the "attach" key refers to',

@@ -6,7 +6,7 @@
 
 import { invalidRequest, invalidSetting } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
-import type { DurationDistribution, KindDefinition, KindFields, KindValues } from '../kinds.js';
+import type { DefinedFieldValues, DurationDistribution, FieldDefinitions, KindDefinition } from '../kinds.js';
 import { exp, ln } from '../links/quantiles.js';
 import { matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -27,7 +27,7 @@ export const CHURN_FIELDS = {
     description: 'Whether a node keeps or loses its in-memory state when it restarts.',
     default: 'kept',
   },
-} as const satisfies KindFields;
+} as const satisfies FieldDefinitions;
 
 const EVERY = {
   unit: 'duration',
@@ -72,9 +72,9 @@ type Kinds = typeof CHURN_KINDS;
 /**
  * A churn model that is active between `from` and `until`. Nodes that are still down at `until` restart at that time.
  */
-export type Churn = KindValues<typeof CHURN_FIELDS> &
+export type Churn = DefinedFieldValues<typeof CHURN_FIELDS> &
   (
-    | { readonly [K in keyof Kinds]: { readonly kind: K } & KindValues<Kinds[K]['fields']> }[keyof Kinds]
+    | { readonly [K in keyof Kinds]: { readonly kind: K } & DefinedFieldValues<Kinds[K]['fields']> }[keyof Kinds]
     /**
      * Recorded crashes and restarts, with times relative to `from`. `nodes` lists the nodes that appear in the trace.
      */
@@ -84,7 +84,7 @@ export type Churn = KindValues<typeof CHURN_FIELDS> &
 type ChurnOf<Kind extends Churn['kind']> = Extract<Churn, { kind: Kind }>;
 
 /** Samples a duration and rounds it to a whole number of milliseconds, with a minimum of 1. */
-export function sampleWholeDuration(durations: DurationDistribution, random: Random): number {
+export function sampleDurationMs(durations: DurationDistribution, random: Random): number {
   return Math.max(1, Math.round(sampleDuration(durations, random)));
 }
 
@@ -165,10 +165,10 @@ function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], ran
     const nodeRandom = random.fork(name);
     const nodes = [name];
     for (let time = churn.from; ; ) {
-      time += sampleWholeDuration(churn.uptime, nodeRandom);
+      time += sampleDurationMs(churn.uptime, nodeRandom);
       if (time >= churn.until) break;
       yield { at: time, action: { do: 'crash', nodes } };
-      time = Math.min(churn.until, time + sampleWholeDuration(churn.downtime, nodeRandom));
+      time = Math.min(churn.until, time + sampleDurationMs(churn.downtime, nodeRandom));
       yield { at: time, action: { do: 'restart', nodes, memory: churn.memory } };
     }
   }
@@ -219,7 +219,7 @@ function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], rando
       time = downUntil.reduce((first, each) => Math.min(first, each), Number.POSITIVE_INFINITY);
       continue;
     }
-    const restartAt = Math.min(churn.until, at + sampleWholeDuration(churn.downtime, crashRandom));
+    const restartAt = Math.min(churn.until, at + sampleDurationMs(churn.downtime, crashRandom));
     downUntil[node] = restartAt;
     const nodes = [names[node] as string];
     yield { at, action: { do: 'crash', nodes } };
@@ -257,7 +257,7 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
     const name = `${churn.prefix}${++number}`;
     const nodeRandom = random.fork(name);
     const neighbors = sampleDistinct([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
-    const leavesAt = at + sampleWholeDuration(churn.uptime, nodeRandom);
+    const leavesAt = at + sampleDurationMs(churn.uptime, nodeRandom);
     joined.push({ name, leavesAt });
     yield { at, action: { do: 'add', name, neighbors } };
     if (leavesAt < churn.until) yield { at: leavesAt, action: { do: 'remove', nodes: [name] } };

@@ -78,7 +78,7 @@ function hasStrategyMessage(datagram: Uint8Array): boolean {
 }
 
 /** Returns the number of rumors in a datagram. Only bundles need to be decoded. */
-export function rumorsIn(datagram: Uint8Array): number {
+export function countRumorsInDatagram(datagram: Uint8Array): number {
   const kind = datagramKind(datagram);
   if (kind !== 'bundle') return kind === 'rumor' || kind === 'simple' ? 1 : 0;
   const decoded = decode(datagram, 'course');
@@ -102,7 +102,12 @@ const readdress: DatagramFormat['readdress'] = (bytes, address) => {
 export const COURSE_2018 = {
   usesPeersterProtocol: true,
   isOrdered: true,
-  datagrams: { kindOf: datagramKind, rumorsIn, readdress, greeting: encode(status([]), 'course') },
+  datagrams: {
+    kindOf: datagramKind,
+    rumorsIn: countRumorsInDatagram,
+    readdress,
+    greeting: encode(status([]), 'course'),
+  },
   programs: {
     identifyingFlag: 'gossipAddr',
     environment: '',

@@ -7,9 +7,9 @@
 
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
-import { CurrentDatagram, LinkRandom } from '../links/link-random.js';
-import { type ByteChange, DROP, PASS } from '../links/link-rule.js';
-import { seedWord, stableName } from '../stable-names.js';
+import { DatagramIdentity, LinkRandom } from '../links/link-random.js';
+import { type DatagramCorruptor, DROP, PASS } from '../links/link-rule.js';
+import { stableName, stableSeedLabel } from '../stable-names.js';
 import { checkFault, FAULT_NAMES, type FaultEffect, type FaultKind, faultDefinition, type LinkFault } from './fault.js';
 import { checkSelector, createMatcher, type LinkMatcher, resolveSelectorPercentages } from './link-selector.js';
 
@@ -57,7 +57,7 @@ export class ActiveFaults {
   private readonly listeners = new Set<FaultListener>();
   /** Number of IDs generated so far for each fault kind. */
   private readonly counts = new Map<string, number>();
-  private readonly datagram = new CurrentDatagram();
+  private readonly datagram = new DatagramIdentity();
 
   /** @param base The initial link faults, which are added first with the same validation as in `add`. */
   constructor(
@@ -221,8 +221,8 @@ export class ActiveFaults {
   }
 
   /** Returns the function that corrupts the current copy, or undefined if the copy arrives intact. */
-  changeOf(from: number, to: number): ByteChange | undefined {
-    let changed: ByteChange | undefined;
+  changeOf(from: number, to: number): DatagramCorruptor | undefined {
+    let changed: DatagramCorruptor | undefined;
     for (const entry of this.corrupters) {
       const change = affects(entry, from, to) ? entry.effect.changeOf?.() : undefined;
       const before = changed;
@@ -266,7 +266,7 @@ export class ActiveFaults {
    * at the same time get a numeric suffix.
    */
   private generateSequence({ on, fault }: LinkFault): string {
-    const name = `${seedWord(fault.kind)}-${stableName({ on, fault })}`;
+    const name = `${stableSeedLabel(fault.kind)}-${stableName({ on, fault })}`;
     const isTaken = (sequence: string): boolean => this.faults.some(({ active }) => active.sequence === sequence);
     let sequence = name;
     for (let count = 2; isTaken(sequence); count++) sequence = `${name}-${count}`;

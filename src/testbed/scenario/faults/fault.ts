@@ -9,9 +9,14 @@
 // with a single parameter is written as just that value, for example `loss: 20%`.
 
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
-import { type KindField, type KindValues, type MAX_BY_UNIT, rangeProblem } from '../kinds.js';
+import {
+  type DefinedFieldValues,
+  describeRangeIfViolated,
+  type FieldDefinition,
+  type MAX_VALUE_BY_UNIT,
+} from '../kinds.js';
 import type { RandomSource } from '../links/link-random.js';
-import { type ByteChange, DROP, type LinkRule, PASS, roundToMicroseconds } from '../links/link-rule.js';
+import { type DatagramCorruptor, DROP, type LinkRule, PASS, roundToMicroseconds } from '../links/link-rule.js';
 import { PairTable } from '../links/pair-table.js';
 import { EXPONENTIAL_QUANTILES, NORMAL_QUANTILES, quantileAt } from '../links/quantiles.js';
 import { bandwidth, RateLimitedQueue } from '../links/rate-limited-queue.js';
@@ -19,9 +24,9 @@ import { writeDuration, writeDurationRange, writeFraction } from '../yaml/write/
 import type { LinkSelector } from './link-selector.js';
 
 /** The definition of a numeric parameter of a fault. */
-export type FaultField = KindField<keyof typeof MAX_BY_UNIT>;
+export type FaultField = FieldDefinition<keyof typeof MAX_VALUE_BY_UNIT>;
 export type FaultFields = Readonly<Record<string, FaultField>>;
-type Numbers<F extends FaultFields> = KindValues<F>;
+type Numbers<F extends FaultFields> = DefinedFieldValues<F>;
 
 /** The probability distributions that a fault kind supports, keyed by name. */
 type Distributions = Readonly<Record<string, { readonly description: string; readonly fields: FaultFields }>>;
@@ -41,7 +46,7 @@ export interface FaultEffect {
    */
   readonly copies?: (from: number, to: number, now: number) => number;
   /** Returns the function that corrupts the current copy, or undefined if the copy arrives intact. */
-  readonly changeOf?: () => ByteChange | undefined;
+  readonly changeOf?: () => DatagramCorruptor | undefined;
 }
 
 /** Predicates that report whether a link selector includes a node as a sender or as a receiver. */
@@ -246,7 +251,7 @@ export const FAULT_KINDS = {
     description: 'Flips one random bit in a packet with the given probability.',
     effect: ({ probability }, random) => {
       const bits = random.fork('bits');
-      const flip: ByteChange = (bytes) => withFlippedBit(bytes, bits);
+      const flip: DatagramCorruptor = (bytes) => withFlippedBit(bytes, bits);
       return { changeOf: () => (random.chance(probability) ? flip : undefined) };
     },
     describe: ({ probability }) => `${writeFraction(probability)} packet corruption`,
@@ -285,7 +290,7 @@ export function faultFields(fault: Fault): FaultFields {
 }
 
 /** Returns an error message if `ms` is not a valid fault duration, or undefined otherwise. */
-export function durationProblem(ms: number): string | undefined {
+export function validateFaultDuration(ms: number): string | undefined {
   return ms > 0
     ? undefined
     : 'fault duration must be greater than 0; omit the duration to keep the fault active until it is healed';
@@ -300,7 +305,7 @@ export function durationProblem(ms: number): string | undefined {
 export function checkFault({ on, fault }: LinkFault): void {
   for (const [name, field] of Object.entries(faultFields(fault))) {
     const value = (fault as unknown as Numbers<FaultFields>)[name] as number;
-    const range = rangeProblem(field, value);
+    const range = describeRangeIfViolated(field, value);
     if (range !== undefined) throw invalidSetting(`invalid ${fault.kind} ${name} value ${value}: must be ${range}`);
   }
   const problem = faultDefinition(fault).problem?.(fault, on);

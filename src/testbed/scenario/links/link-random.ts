@@ -32,7 +32,7 @@ export class LinkRandom implements RandomSource {
   /** @param random A generator that is used only by this fault. */
   constructor(
     private readonly random: Random,
-    private readonly datagram: CurrentDatagram,
+    private readonly datagram: DatagramIdentity,
   ) {
     const keys = random.fork('links');
     this.key0 = keys.next() | 0;
@@ -103,7 +103,7 @@ const TO_MULTIPLIER = 0x9e3779b1;
  * Identifies the datagram that is being processed with four 32-bit words. The words depend only on the names of the
  * link's endpoints and on the earlier datagrams in the same direction, so other links and nodes do not affect them.
  */
-export class CurrentDatagram {
+export class DatagramIdentity {
   /** First word of the hash that identifies the directed link. `link1` is the second word. */
   link0 = 0;
   link1 = 0;

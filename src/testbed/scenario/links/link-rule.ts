@@ -14,13 +14,13 @@ export interface LinkBehavior {
    * Returns the function that corrupts the current copy, or undefined if the copy arrives intact. The caller must apply
    * the function immediately.
    */
-  changeOf(from: number, to: number, now: number): ByteChange | undefined;
+  changeOf(from: number, to: number, now: number): DatagramCorruptor | undefined;
 }
 
 /**
  * Returns a corrupted copy of a datagram. The input must not be modified because it may be in flight on other links.
  */
-export type ByteChange = (bytes: Uint8Array) => Uint8Array;
+export type DatagramCorruptor = (bytes: Uint8Array) => Uint8Array;
 
 /**
  * Returns the delay in milliseconds that a rule adds to a datagram of `bytes` bytes sent at `now`, or `DROP` if the

@@ -2,7 +2,7 @@
 
 import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
 import type { LinkWithProperties } from '../topology/formats/named-graph.js';
-import { type ByteChange, DROP, type LinkBehavior, type LinkRule, PASS } from './link-rule.js';
+import { type DatagramCorruptor, DROP, type LinkBehavior, type LinkRule, PASS } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 import { bandwidth } from './rate-limited-queue.js';
 
@@ -52,7 +52,7 @@ export class PerLinkBehavior implements LinkBehavior {
     return this.faults.extraCopies(from, to, now);
   }
 
-  changeOf(from: number, to: number, now: number): ByteChange | undefined {
+  changeOf(from: number, to: number, now: number): DatagramCorruptor | undefined {
     return this.faults.changeOf(from, to, now);
   }
 }

@@ -6,7 +6,7 @@
 
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
-import type { KindFields, KindValues } from '../kinds.js';
+import type { DefinedFieldValues, FieldDefinitions } from '../kinds.js';
 import { matchesPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
@@ -277,9 +277,9 @@ export const RANDOM_WAYPOINT_FIELDS = {
   height: { unit: 'amount', description: 'Height of the area.' },
   speed: { unit: 'speeds', description: 'Speed or range of speeds, in distance units per second.' },
   pause: { unit: 'duration', description: 'Time that a node waits at each waypoint.', default: 0 },
-} as const satisfies KindFields;
+} as const satisfies FieldDefinitions;
 
-export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<typeof RANDOM_WAYPOINT_FIELDS>;
+export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & DefinedFieldValues<typeof RANDOM_WAYPOINT_FIELDS>;
 
 export type Movement = { readonly kind: 'scripted'; readonly paths: readonly MovementPath[] } | RandomWaypoint;
 
@@ -287,10 +287,10 @@ export const MOBILITY_FIELDS = {
   range: { unit: 'amount', description: 'Radio range. Two nodes are linked while they are at most this far apart.' },
   step: { unit: 'duration', description: 'Interval at which links are recomputed from node positions.', default: 100 },
   until: { unit: 'time', description: 'Time at which movement ends.' },
-} as const satisfies KindFields;
+} as const satisfies FieldDefinitions;
 
 /**
  * A mobility model in which nodes are linked while they are within radio range. Nodes that have no movement are not
  * affected.
  */
-export type Mobility = KindValues<typeof MOBILITY_FIELDS> & { readonly movements: readonly Movement[] };
+export type Mobility = DefinedFieldValues<typeof MOBILITY_FIELDS> & { readonly movements: readonly Movement[] };

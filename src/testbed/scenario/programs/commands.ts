@@ -283,7 +283,7 @@ type ProgramCommands = Pick<ExternalProgram, 'directory' | 'build' | 'client'> &
  * Fills in the standard course commands if a program specifies a directory and build commands but no node command. If
  * there are no build commands either, the node command stays empty so that a recipe can detect all commands.
  */
-export function withCourseCommands({
+export function withDefaultCourseCommands({
   directory,
   build,
   node,

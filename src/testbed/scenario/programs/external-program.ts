@@ -4,10 +4,10 @@ import type { Course } from '../courses/course.js';
 import { MAELSTROM } from '../courses/maelstrom.js';
 import { COURSE_2018, CUSTOM_PROTOCOL } from '../courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
-import { defaultsOf, type KindFields, type KindValues } from '../kinds.js';
+import { type DefinedFieldValues, defaultFieldValues, type FieldDefinitions } from '../kinds.js';
 import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 
-export const LIMIT_FIELDS = {
+export const PROGRAM_LIMIT_FIELDS = {
   build: { unit: 'duration', description: 'Timeout for each build command.', default: 120_000 },
   start: { unit: 'duration', description: 'Time allowed for a node to become ready.', default: 15_000 },
   client: { unit: 'duration', description: 'Timeout for each run of the client command.', default: 10_000 },
@@ -29,12 +29,12 @@ export const LIMIT_FIELDS = {
   },
   processes: { unit: 'count', description: 'Maximum number of processes and threads per node.', default: 128, min: 8 },
   disk: { unit: 'size', description: 'Maximum disk usage of a node directory or build directory.', default: 2 ** 30 },
-} as const satisfies KindFields;
+} as const satisfies FieldDefinitions;
 
 /** Resource limits and timeouts for one external node. */
-export type ProgramLimits = KindValues<typeof LIMIT_FIELDS>;
+export type ProgramLimits = DefinedFieldValues<typeof PROGRAM_LIMIT_FIELDS>;
 
-export const DEFAULT_PROGRAM_LIMITS = defaultsOf(LIMIT_FIELDS) as ProgramLimits;
+export const DEFAULT_PROGRAM_LIMITS = defaultFieldValues(PROGRAM_LIMIT_FIELDS) as ProgramLimits;
 
 /**
  * The engine that runs programs with each interface.
@@ -127,7 +127,7 @@ export interface ProgramAssignment {
  * Returns the node's own program if it has one, or otherwise the program of the last assignment that matches the node's
  * name.
  */
-export function programFor(
+export function programForNode(
   { name, program }: { readonly name: string; readonly program?: ExternalProgram | undefined },
   assignments: readonly ProgramAssignment[] = [],
 ): ExternalProgram | undefined {
@@ -138,7 +138,7 @@ export function programFor(
  * Returns the course whose conventions a program follows. Programs from 2019 are treated as 2018 programs, because the
  * differences do not matter for running a network.
  */
-export function courseOf({ interface: connection, deliveryPattern }: ExternalProgram): Course {
+export function courseOfProgram({ interface: connection, deliveryPattern }: ExternalProgram): Course {
   if (connection === 'maelstrom') return MAELSTROM;
   if (connection === 'http') return COURSE_SINCE_2021;
   return deliveryPattern === undefined ? COURSE_2018 : CUSTOM_PROTOCOL;
@@ -150,7 +150,7 @@ export const UNSUPPORTED_COURSE_MESSAGE =
 
 /** Returns the course of a network with the given programs. All nodes in a network use the same protocol. */
 export function courseOfNetwork([first]: readonly ProgramAssignment[] = []): Course {
-  return first === undefined ? COURSE_2018 : courseOf(first.program);
+  return first === undefined ? COURSE_2018 : courseOfProgram(first.program);
 }
 
 /** Returns the default engine for a network with the given programs. */

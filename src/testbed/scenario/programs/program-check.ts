@@ -5,8 +5,8 @@ import { catchError } from '../checks/problem.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
 import { parseClientCommand, parseMessagesCommand, parseNodeCommand, parseStdioCommand } from './commands.js';
 import {
-  courseOf,
   courseOfNetwork,
+  courseOfProgram,
   ENGINE_BY_INTERFACE,
   type ExternalProgram,
   needsRecipe,
@@ -80,7 +80,7 @@ export const MIXED_PROTOCOLS_MESSAGE =
 
 /** Throws INVALID_SETTING if a node's program uses a different protocol than the other programs in the network. */
 export function checkSameProtocol(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {
-  if (courseOf(program) !== courseOfNetwork(programs)) reject(MIXED_PROTOCOLS_MESSAGE);
+  if (courseOfProgram(program) !== courseOfNetwork(programs)) reject(MIXED_PROTOCOLS_MESSAGE);
 }
 
 /** Throws UNSUPPORTED if the engine cannot run the program. */

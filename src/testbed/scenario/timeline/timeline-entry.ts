@@ -4,15 +4,15 @@
 // name or by pattern. A pattern matches the nodes that exist at the time of the action.
 
 import { describeFault, type LinkFault } from '../faults/fault.js';
-import type { KindDefinition, KindFields, KindValues } from '../kinds.js';
+import type { DefinedFieldValues, FieldDefinitions, KindDefinition } from '../kinds.js';
 import { formatNames } from '../node-patterns.js';
 
 /**
  * Defines a kind of action and infers its field types. `describe` must use the past tense, for example `n3 crashed`.
  */
-function define<const F extends KindFields>(
-  definition: KindDefinition<F, KindValues<F>>,
-): KindDefinition<F, KindValues<F>> {
+function define<const F extends FieldDefinitions>(
+  definition: KindDefinition<F, DefinedFieldValues<F>>,
+): KindDefinition<F, DefinedFieldValues<F>> {
   return definition;
 }
 
@@ -102,7 +102,9 @@ export type TimelineAction =
    * reused its ID for another fault by then.
    */
   | { readonly do: 'heal'; readonly ids: readonly string[]; readonly endOf: LinkFault['fault'] }
-  | { readonly [K in keyof Definitions]: { readonly do: K } & KindValues<Definitions[K]['fields']> }[keyof Definitions];
+  | {
+      readonly [K in keyof Definitions]: { readonly do: K } & DefinedFieldValues<Definitions[K]['fields']>;
+    }[keyof Definitions];
 
 /** An action and the time at which it is applied. */
 export interface TimelineEntry {

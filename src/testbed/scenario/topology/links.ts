@@ -16,7 +16,7 @@ export interface Links {
 }
 
 /** Number of link endpoints to process between yields, which takes 1 to 2 ms. */
-export const ENDS_PER_STEP = 2 ** 16;
+export const LINK_ENDPOINTS_PER_YIELD = 2 ** 16;
 /** Number of nodes to process between yields. */
 const NODES_PER_STEP = 2 ** 12;
 
@@ -39,7 +39,7 @@ export class Adjacency implements Links {
     const next = begins.slice(0, nodes);
     const neighbors = new Uint32Array(ends.length);
     for (let at = 0; at < ends.length; at += 2) {
-      if (at % ENDS_PER_STEP === 0) yield { unit: 'links', count: at / 2 };
+      if (at % LINK_ENDPOINTS_PER_YIELD === 0) yield { unit: 'links', count: at / 2 };
       const a = ends[at] as number;
       const b = ends[at + 1] as number;
       neighbors[next[a]!++] = b;

@@ -4,7 +4,7 @@ import type { Random } from '../../../core/protocol/random.js';
 import { PairTable } from '../links/pair-table.js';
 import { ln } from '../links/quantiles.js';
 import type { BuildProgress, Incremental } from './incremental.js';
-import { Adjacency, CompleteGraph, ENDS_PER_STEP, isConnectedIncrementally, type Links } from './links.js';
+import { Adjacency, CompleteGraph, isConnectedIncrementally, LINK_ENDPOINTS_PER_YIELD, type Links } from './links.js';
 
 /**
  * Maximum number of attempts to generate a connected graph. If all attempts fail, the parameters are considered too
@@ -198,7 +198,7 @@ function* pairUp(ends: number, random: Random): Incremental<Uint32Array> {
   const order = yield* shuffled(ends, random);
   const mates = new Uint32Array(ends);
   for (let at = 0; at + 1 < ends; at += 2) {
-    if (at % ENDS_PER_STEP === 0) yield progressAt(at);
+    if (at % LINK_ENDPOINTS_PER_YIELD === 0) yield progressAt(at);
     mates[order[at] as number] = order[at + 1] as number;
     mates[order[at + 1] as number] = order[at] as number;
   }
@@ -214,7 +214,7 @@ function* shuffled(length: number, random: Random): Incremental<Uint32Array> {
     const other = order[j] as number;
     order[j] = order[i] as number;
     order[i] = other;
-    if (i % ENDS_PER_STEP === 0) yield progressAt(0);
+    if (i % LINK_ENDPOINTS_PER_YIELD === 0) yield progressAt(0);
   }
   return order;
 }
@@ -224,7 +224,7 @@ function* shuffled(length: number, random: Random): Incremental<Uint32Array> {
  */
 function* repair(mates: Uint32Array, degree: number, random: Random): Incremental<boolean> {
   for (let end = 0; end < mates.length; end++) {
-    if (end % ENDS_PER_STEP === 0) yield progressAt(end);
+    if (end % LINK_ENDPOINTS_PER_YIELD === 0) yield progressAt(end);
     for (let tries = 0; isLoopOrDuplicate(mates, degree, end); tries++) {
       if (tries === MAX_SWAP_ATTEMPTS) return false;
       swapWith(mates, degree, end, random.below(mates.length));
@@ -354,7 +354,7 @@ class LinksBuilder {
 
   /** Whether enough links have been added that the caller should yield. Check this after each successful `add`. */
   get shouldYield(): boolean {
-    return this.ends.length % ENDS_PER_STEP === 0;
+    return this.ends.length % LINK_ENDPOINTS_PER_YIELD === 0;
   }
 
   get progress(): BuildProgress {

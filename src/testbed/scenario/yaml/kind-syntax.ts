@@ -3,20 +3,20 @@
 // Each type of field value has a schema for parsing and, optionally, a function for formatting.
 
 import {
+  type DefinedFieldValues,
   type DurationDistribution,
-  defaultsOf,
-  type KindField,
-  type KindFields,
-  type KindValues,
-  MAX_BY_UNIT,
-  rangeProblem,
-  type UnitValues,
+  defaultFieldValues,
+  describeRangeIfViolated,
+  type FieldDefinition,
+  type FieldDefinitions,
+  MAX_VALUE_BY_UNIT,
+  type ValueTypeByUnit,
 } from '../kinds.js';
 import { nodeName, nodeNames, nodeSettings, pairOfNames, writeSettings } from './parts/names.js';
 import { strategy } from './parts/strategy.js';
 import { checked, type Field, listOf, record, transform, withShorthand } from './shape/compounds.js';
 import { choice, integer, literal, number, text } from './shape/scalars.js';
-import type { Shape } from './shape/shape.js';
+import type { YamlSchema } from './shape/shape.js';
 import { bytes, duration, durationRange, fraction, linkDelay, numberRange } from './shape/units.js';
 import { variant } from './shape/variant.js';
 import { writeDuration, writeDurationRange, writeFraction, writeList, writeRange, writeSize } from './write/values.js';
@@ -44,7 +44,7 @@ const randomDuration = variant(
     },
   },
 );
-const length: Shape<DurationDistribution> = withShorthand(
+const length: YamlSchema<DurationDistribution> = withShorthand(
   transform(duration, (ms): DurationDistribution => ({ distribution: 'constant', ms })),
   transform(
     randomDuration,
@@ -62,15 +62,15 @@ const speeds = numberRange(
 
 /** The YAML syntax for one type of field value: a schema that parses it, and an optional function that formats it. */
 interface Syntax<T> {
-  readonly shape: Shape<T>;
+  readonly shape: YamlSchema<T>;
   readonly write?: (value: T) => unknown;
 }
 
-const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
+const UNITS: { readonly [U in keyof ValueTypeByUnit]: Syntax<ValueTypeByUnit[U]> } = {
   fraction: { shape: fraction, write: writeFraction },
   ms: { shape: linkDelay, write: writeDuration },
   bytes: { shape: bytes },
-  packets: { shape: integer(0, MAX_BY_UNIT.packets) },
+  packets: { shape: integer(0, MAX_VALUE_BY_UNIT.packets) },
   count: { shape: integer(0, MAX_COUNT) },
   size: { shape: bytes, write: writeSize },
   time: { shape: duration, write: writeDuration },
@@ -93,13 +93,13 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
 };
 
 /** Returns the schema that parses a field's value and checks its range. */
-export function fieldShape<U extends keyof UnitValues>({
+export function schemaForField<U extends keyof ValueTypeByUnit>({
   unit,
   min = 0,
-}: Pick<KindField<U>, 'unit' | 'min'>): Shape<UnitValues[U]> {
-  const max = unit === 'packets' ? MAX_BY_UNIT.packets : unit === 'count' ? MAX_COUNT : undefined;
-  const shape = max === undefined ? UNITS[unit].shape : (integer(min, max) as Shape<UnitValues[U]>);
-  return checked(shape, (value, written) => outOfRangeMessage(written, rangeProblem({ unit, min }, value)));
+}: Pick<FieldDefinition<U>, 'unit' | 'min'>): YamlSchema<ValueTypeByUnit[U]> {
+  const max = unit === 'packets' ? MAX_VALUE_BY_UNIT.packets : unit === 'count' ? MAX_COUNT : undefined;
+  const shape = max === undefined ? UNITS[unit].shape : (integer(min, max) as YamlSchema<ValueTypeByUnit[U]>);
+  return checked(shape, (value, written) => outOfRangeMessage(written, describeRangeIfViolated({ unit, min }, value)));
 }
 
 export function outOfRangeMessage(written: string, range: string | undefined): string | undefined {
@@ -111,43 +111,49 @@ export function outOfRangeMessage(written: string, range: string | undefined): s
  * is written directly instead of in a map. The same shorthand is allowed for the first field if all other fields have
  * defaults.
  */
-export function kindShape(title: string, fields: KindFields): Shape<object> {
+export function schemaForKind(title: string, fields: FieldDefinitions): YamlSchema<object> {
   const [first, ...others] = Object.entries(fields);
   if (first === undefined) return transform(literal('all'), () => ({}));
-  const shorthand = transform(fieldShape(first[1]), (value) => ({ ...defaultsOf(fields), [first[0]]: value }));
+  const shorthand = transform(schemaForField(first[1]), (value) => ({
+    ...defaultFieldValues(fields),
+    [first[0]]: value,
+  }));
   if (others.length === 0) return shorthand;
-  const all = fieldsShape(`the "${title}" map`, fields);
+  const all = schemaForFieldMap(`the "${title}" map`, fields);
   return others.every(([, field]) => field.default !== undefined) ? withShorthand(shorthand, all) : all;
 }
 
 /** Returns the schema of a map with the given fields. Omitted fields take their default values. */
-export function fieldsShape<F extends KindFields>(title: string, fields: F): Shape<KindValues<F>> {
+export function schemaForFieldMap<F extends FieldDefinitions>(
+  title: string,
+  fields: F,
+): YamlSchema<DefinedFieldValues<F>> {
   const shape = transform(
     record(title, toYamlMapFields(fields)),
-    (given) => ({ ...defaultsOf(fields), ...given }) as KindValues<F>,
+    (given) => ({ ...defaultFieldValues(fields), ...given }) as DefinedFieldValues<F>,
   );
   return { ...shape, title: `{ ${Object.keys(fields).join(', ')} }` };
 }
 
 /** Converts the field definitions of a fault, assertion or action into the key definitions of a YAML map. */
-export function toYamlMapFields(fields: KindFields): Readonly<Record<string, Field<unknown>>> {
+export function toYamlMapFields(fields: FieldDefinitions): Readonly<Record<string, Field<unknown>>> {
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, toFileField(field)]));
 }
 
-function toFileField(field: KindField): Field<unknown> {
+function toFileField(field: FieldDefinition): Field<unknown> {
   const { description, default: defaultValue, isOptional = false } = field;
   const value = writeValue(field.unit, defaultValue);
   const written = value === '*' ? 'all' : value;
   return {
-    shape: fieldShape(field),
+    shape: schemaForField(field),
     description:
       typeof written === 'string' || typeof written === 'number' ? `${description} Default: ${written}.` : description,
     required: defaultValue === undefined && !isOptional,
   };
 }
 
-/** Formats the fields of a value in the syntax that `kindShape` parses. */
-export function writeKind(fields: KindFields, value: object): unknown {
+/** Formats the fields of a value in the syntax that `schemaForKind` parses. */
+export function writeKind(fields: FieldDefinitions, value: object): unknown {
   const [first, ...others] = Object.entries(fields);
   if (first === undefined) return 'all';
   return others.length === 0 ? writeValue(first[1].unit, value[first[0] as never]) : writeFields(fields, value);
@@ -157,7 +163,7 @@ export function writeKind(fields: KindFields, value: object): unknown {
  * Formats each field of a value. Fields that equal their defaults become undefined, so they are omitted from the
  * output.
  */
-export function writeFields(fields: KindFields, value: object): Readonly<Record<string, unknown>> {
+export function writeFields(fields: FieldDefinitions, value: object): Readonly<Record<string, unknown>> {
   const written = Object.entries(fields).map(([name, { unit, default: defaultValue }]) => {
     const text = writeValue(unit, value[name as never]);
     return [name, text === writeValue(unit, defaultValue) ? undefined : text];
@@ -165,7 +171,7 @@ export function writeFields(fields: KindFields, value: object): Readonly<Record<
   return Object.fromEntries(written) as Readonly<Record<string, unknown>>;
 }
 
-function writeValue(unit: keyof UnitValues, value: unknown): unknown {
+function writeValue(unit: keyof ValueTypeByUnit, value: unknown): unknown {
   const write = UNITS[unit].write as ((value: unknown) => unknown) | undefined;
   return value === undefined || write === undefined ? value : write(value);
 }

@@ -50,7 +50,7 @@ function applyOverrides(
   for (const change of changes) {
     end += `\n# ${formatOverride(change)}`.length;
     const [{ node: value }] = parseValues(change.value, end - change.value.length) as [WrittenValue];
-    const path = findPath(change.name);
+    const path = findOverrideKeyPath(change.name);
     if (path[0] === 'links' && path.length > 1 && !isIndex(path[1]))
       setLinkFault(contents, path.slice(1), value, context);
     else setAt(contents, path, value, context);
@@ -162,7 +162,7 @@ export function parseAssignment(text: string): { readonly name: string; readonly
   const [, name, list] = /^([\w.-]+)=(.*\S.*)$/s.exec(text) ?? [];
   if (name === undefined || list === undefined)
     throw invalidRequest(`invalid assignment "${text}": must be NAME=VALUE, for example loss=5%`);
-  findPath(name);
+  findOverrideKeyPath(name);
   return { name, values: parseValues(list).map((value) => value.text) };
 }
 
@@ -172,7 +172,7 @@ const KEYS = Object.keys(network.schema['properties'] as object);
  * Returns the key path in a network file that an override name refers to. Throws INVALID_REQUEST if the first segment
  * is unknown. The other segments are checked when the file is parsed.
  */
-export function findPath(name: string): readonly string[] {
+export function findOverrideKeyPath(name: string): readonly string[] {
   const [first, ...rest] = name.split('.') as [string, ...string[]];
   if (KEYS.includes(first)) return [first, ...rest];
   if ((FAULT_NAMES as readonly string[]).includes(first)) return ['links', first, ...rest];

@@ -1,7 +1,7 @@
 // NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
 // before they change anything.
 
-import { apiError, type MessageBuilder } from '../../../api/api-error.js';
+import { apiError, type ErrorMessageBuilder } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -106,10 +106,10 @@ function assignNames({ engine, formerNames }: HostedNetwork, requests: readonly 
 interface Transition {
   readonly to: NodeState;
   readonly from: readonly NodeState[];
-  readonly advice: MessageBuilder;
+  readonly advice: ErrorMessageBuilder;
 }
 
-const restartHint: MessageBuilder = (term) => `use ${term('RestartNodes')} to restart it`;
+const restartHint: ErrorMessageBuilder = (term) => `use ${term('RestartNodes')} to restart it`;
 const COMMANDS = {
   remove: { to: 'removed', from: ['up', 'paused', 'down'], advice: () => '' },
   crash: { to: 'down', from: ['up', 'paused'], advice: () => '' },

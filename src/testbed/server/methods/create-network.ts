@@ -8,8 +8,8 @@ import { isStrategyName } from '../../../core/dissemination/built-in-strategies.
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
 import { Digest } from '../../engines/digest.js';
-import { runInSlices } from '../../engines/time-slicing.js';
-import { checkHeap } from '../../runner/check-heap.js';
+import { runInTimeSlices } from '../../engines/time-slicing.js';
+import { checkNodesFitInHeap } from '../../runner/check-heap.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
@@ -42,7 +42,7 @@ import {
   checkProgramsAllowed,
   checkSandboxAvailable,
   type ProgramPolicy,
-  policyForCall,
+  programPolicyForCall,
   readProgram,
 } from '../program-messages.js';
 import type { ScenarioWithFiles } from '../uploaded-strategies.js';
@@ -63,8 +63,8 @@ export function createNetwork(
 ): Promise<HostedNetwork> {
   return networks.add(request.name, async (name, deleted) => {
     const signal = AbortSignal.any([call.signal, deleted]);
-    const policy = policyForCall(call, networks.programs);
-    const scenario = await runInSlices(readScenario(request, name, policy), { signal });
+    const policy = programPolicyForCall(call, networks.programs);
+    const scenario = await runInTimeSlices(readScenario(request, name, policy), { signal });
     networks.checkEngine(scenario.engine);
     await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
     const directory = restored ?? createDirectory(networks, scenario);
@@ -415,5 +415,5 @@ async function addUnlinkedNodes(
 function checkSize(engine: EngineKind, nodes: number): void {
   const problem = nodeCountProblem(engine, nodes);
   if (problem !== undefined) throw invalidSetting(problem);
-  if (engine === 'emulated') checkHeap(nodes);
+  if (engine === 'emulated') checkNodesFitInHeap(nodes);
 }

@@ -10,17 +10,17 @@ import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import {
-  findMissing,
+  type DeliveryObstacle,
+  DeliveryObstacleFinder,
+  findMissingRumors,
   formatObstacle,
   formatRumors,
   hasRumor,
   highestStoredId,
   type MissingRumor,
-  type NameOf,
-  type Obstacle,
-  ObstacleFinder,
+  type NodeNameLookup,
 } from '../../checker/missing-rumors.js';
-import { isRunning, makeAllIndexesCheck, makeConvergenceCheck } from '../../engines/convergence.js';
+import { createTrueForAllIndexesCheck, isRunning, makeConvergenceCheck } from '../../engines/convergence.js';
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
@@ -79,7 +79,7 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
   if (!holds())
     throw new PeersterError(
       'TIMED_OUT',
-      `the network has not converged: ${explainMissing(hosted, undefined).description}`,
+      `the network has not converged: ${explainMissingRumors(hosted, undefined).description}`,
     );
   const versionVector = [...network.convergenceTarget.nextIds()].map(([origin, nextId]) => ({
     origin,
@@ -139,7 +139,7 @@ function vectorCondition(
     if (selected === undefined && engine.state(node) !== 'up') return true;
     return versionVector.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId);
   };
-  return { holds: makeAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
+  return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
 
 /** Creates a condition that is met after `count` more events have matched the filter. */
@@ -208,12 +208,12 @@ const MAX_REPLICAS = 10;
  * Explains why a node is missing a rumor or, without `rumor`, why the network has not converged. Throws UNKNOWN_NODE or
  * INVALID_REQUEST.
  */
-export function explainMissing(hosted: HostedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
+export function explainMissingRumors(hosted: HostedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
   return rumor === undefined ? explainNetwork(hosted) : explainRumor(hosted, rumor);
 }
 
 function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
-  const { missing, total, totalAtLiveNodes } = findMissing(hosted.network, MAX_LISTED);
+  const { missing, total, totalAtLiveNodes } = findMissingRumors(hosted.network, MAX_LISTED);
   const messages = toMessages(hosted, missing);
   return {
     converged: totalAtLiveNodes === 0,
@@ -244,8 +244,8 @@ function explainRumor(hosted: HostedNetwork, { origin, id, node: name }: api.Rum
 }
 
 function toMessages({ engine, network }: HostedNetwork, missing: readonly MissingRumor[]): api.MissingRumors[] {
-  const nameOf: NameOf = (node) => engine.names[node] as string;
-  const obstacles = new ObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
+  const nameOf: NodeNameLookup = (node) => engine.names[node] as string;
+  const obstacles = new DeliveryObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
   return missing.map((entry) => {
     const holders = obstacles.holders(entry);
     return {
@@ -260,7 +260,7 @@ function toMessages({ engine, network }: HostedNetwork, missing: readonly Missin
   });
 }
 
-function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
+function toObstacleMessage(obstacle: DeliveryObstacle, nameOf: NodeNameLookup): api.Obstacle {
   const { kind } = obstacle;
   const dueInMs = kind === 'waiting' && obstacle.dueInMs !== Number.POSITIVE_INFINITY ? obstacle.dueInMs : undefined;
   return {

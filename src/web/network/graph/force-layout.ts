@@ -12,7 +12,7 @@ import {
   type SimulationLinkDatum,
   type SimulationNodeDatum,
 } from 'd3-force';
-import { linkEnds, type TopologySnapshot } from '../model/changes.js';
+import { parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 
 /**
  * The d3-force `alpha` (temperature) at which the simulation restarts after the graph changes or a node is pinned. A
@@ -131,7 +131,7 @@ export function toLayoutGraph({ states, links }: TopologySnapshot): LayoutGraph 
   return {
     size: states.length,
     nodes: Int32Array.from(states.flatMap((state, node) => (state === 'removed' ? [] : node))),
-    links: Int32Array.from([...links].flatMap(linkEnds)),
+    links: Int32Array.from([...links].flatMap(parseLinkKey)),
   };
 }
 

@@ -4,7 +4,7 @@
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { useAnimationFrame, useSampled } from '../../ui/hooks.js';
-import { linkEnds } from '../model/changes.js';
+import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
 import { ChangeDetector, distanceToLine, type GraphRenderer } from './graph-renderer.js';
@@ -64,7 +64,7 @@ export function GraphOverlay(props: GraphOverlayProps) {
       ))}
       {links.map((link) => (
         <OverlayButton key={link} {...props} at={link}>
-          <span class="visually-hidden">Link between {model.nodes.namesOf(linkEnds(link)).join(' and ')}</span>
+          <span class="visually-hidden">Link between {model.nodes.namesOf(parseLinkKey(link)).join(' and ')}</span>
         </OverlayButton>
       ))}
     </div>
@@ -149,7 +149,7 @@ function chooseLabelSides(
 ): ReadonlyMap<number, keyof typeof SIDES> {
   const size = nodeSize(renderer.camera);
   const taken: Area[] = nodes.map((node) => ({ ...renderer.pixelOf(node), width: size, height: size }));
-  const lines = links.map((link) => linkEnds(link).map((node) => renderer.pixelOf(node)) as [Point, Point]);
+  const lines = links.map((link) => parseLinkKey(link).map((node) => renderer.pixelOf(node)) as [Point, Point]);
   const sides = new Map<number, keyof typeof SIDES>();
   for (const node of nodes) {
     const { x, y } = renderer.pixelOf(node);

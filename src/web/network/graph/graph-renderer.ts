@@ -1,7 +1,7 @@
 // Connects a network session to the WebGL scene. On each frame, the renderer uploads the nodes and links if they have
 // changed, animates the layout and draws the scene. It also performs hit testing.
 
-import { faultyLinks, linkEnds, linkKey, type TopologySnapshot } from '../model/changes.js';
+import { faultyLinks, linkKey, parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import { Camera, type Point } from './camera.js';
 import { toLayoutGraph } from './force-layout.js';
@@ -101,7 +101,7 @@ export class GraphRenderer {
   linkAt(pixel: Point): string | undefined {
     let [nearest, minDistance]: [string | undefined, number] = [undefined, this.hitRadius.link];
     for (const key of this.topology.links) {
-      const [a, b] = linkEnds(key).map((node) => this.pixelOf(node)) as [Point, Point];
+      const [a, b] = parseLinkKey(key).map((node) => this.pixelOf(node)) as [Point, Point];
       const distance = distanceToLine(pixel, a, b);
       if (distance < minDistance) [nearest, minDistance] = [key, distance];
     }
@@ -156,7 +156,7 @@ export class GraphRenderer {
       highlights.has(key) ? 'marked' : faulty.has(key) ? 'faulty' : used.has(key) ? 'used' : 'plain';
     this.scene.setLinks(
       [...new Set([...this.topology.links, ...highlights])].map((key) => {
-        const [a, b] = linkEnds(key);
+        const [a, b] = parseLinkKey(key);
         return { a, b, style: style(key) };
       }),
     );

@@ -8,7 +8,7 @@ import type { NodeLifecycleState } from '../model/changes.js';
 import type { NetworkModel } from '../model/network-model.js';
 import { FLOATS_PER_PACKET, PACKET_COLORS, type PacketHistory } from '../model/packet-history.js';
 import type { TrackedRumor } from '../model/rumors.js';
-import type { TextComparison } from '../session.js';
+import type { RumorTextComparison } from '../session.js';
 import type { Camera } from './camera.js';
 
 /** Node diameter as a fraction of the node spacing, with limits in pixels. */
@@ -134,7 +134,7 @@ interface NodeLayerData {
   readonly states: readonly NodeLifecycleState[];
   readonly rumor: TrackedRumor | undefined;
   /** Identifies the nodes that have an altered copy of a rumor. Undefined if no comparison was made. */
-  readonly textComparison: TextComparison | undefined;
+  readonly textComparison: RumorTextComparison | undefined;
   /** Displayed network time, in milliseconds. */
   readonly time: number;
   readonly marked: ReadonlySet<number>;

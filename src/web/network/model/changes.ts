@@ -62,7 +62,7 @@ export function linkKey(a: number, b: number): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
 
-export function linkEnds(key: string): readonly [number, number] {
+export function parseLinkKey(key: string): readonly [number, number] {
   const [a, b] = key.split(' ').map(Number);
   return [a as number, b as number];
 }
@@ -236,7 +236,7 @@ export class NodeTable {
 export function neighborsOf({ links }: Pick<TopologySnapshot, 'links'>, node: number): readonly number[] {
   const neighbors: number[] = [];
   for (const link of links) {
-    const [a, b] = linkEnds(link);
+    const [a, b] = parseLinkKey(link);
     if (a === node) neighbors.push(b);
     else if (b === node) neighbors.push(a);
   }
@@ -252,7 +252,7 @@ export function neighborLists({ links }: Pick<TopologySnapshot, 'links'>): Reado
     else known.push(other);
   };
   for (const link of links) {
-    const [a, b] = linkEnds(link);
+    const [a, b] = parseLinkKey(link);
     add(a, b);
     add(b, a);
   }
@@ -269,7 +269,7 @@ export function faultyLinks({ nodes, faultsById }: FaultSources, { links, faults
   const active = [...faults].flatMap((id) => faultsById.get(id) ?? []);
   if (active.length === 0) return new Set();
   const isFaulty = (key: string): boolean => {
-    const [a, b] = nodes.namesOf(linkEnds(key)) as [string, string];
+    const [a, b] = nodes.namesOf(parseLinkKey(key)) as [string, string];
     return active.some((fault) => affects(fault, a, b) || affects(fault, b, a));
   };
   return new Set([...links].filter(isFaulty));

@@ -6,7 +6,7 @@ import { createCallContext } from '../../../api/call-context.js';
 import type { RpcMethod } from '../../../api/rpc-method.js';
 import { NetworkRegistry } from '../../../testbed/server/network-registry.js';
 import { createInProcessApi } from '../../../testbed/server/network-service.js';
-import { type CallFailure, type Port, type PortCall, readPort, writePort } from '../ports.js';
+import { type CallFailure, type Port, type PortCall, readStreamFromPort, writeStreamToPort } from '../ports.js';
 
 /** Starts serving the API for emulated networks and their nodes. Call this in a web worker. */
 export function startEmulator(page: Pick<Port, 'addEventListener'>): void {
@@ -31,8 +31,8 @@ function handleCall({ headers, timeout, request, responses }: PortCall, method: 
   const requests =
     request instanceof Uint8Array
       ? request
-      : readPort(request, canceled.signal, () => new Error('the request stream failed on the client'));
-  writePort(responses, {
+      : readStreamFromPort(request, canceled.signal, () => new Error('the request stream failed on the client'));
+  writeStreamToPort(responses, {
     messages: method.call(requests, context),
     toFailure: (error) => toFailure(error, context),
     onLeave: () => canceled.abort(),

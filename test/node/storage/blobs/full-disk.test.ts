@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
-import { indexBytes, readStoredFile } from '../../../../src/node/storage/blobs/stored-file.js';
+import { readStoredFile, storeAndIndexStream } from '../../../../src/node/storage/blobs/stored-file.js';
 import { openDataDirectory, openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
@@ -28,7 +28,7 @@ async function upload(store: BlockStore, bytes: Uint8Array): Promise<string | un
     for (let at = 0; at < bytes.length; at += 100_000) yield bytes.subarray(at, at + 100_000);
   }
   try {
-    return (await indexBytes(store, 'file', pieces())).metahash;
+    return (await storeAndIndexStream(store, 'file', pieces())).metahash;
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'DISK_FAILED' && error.message.includes('no space left'))
       return undefined;

@@ -15,7 +15,7 @@ import { OpenFile } from '../../../../src/node/storage/blobs/open-file.js';
 import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
 import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
 import { openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
-import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
+import { makePartialFilePath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { captureAsyncError } from '../../../support/capture-error.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
@@ -266,7 +266,7 @@ describe('indexFile and DownloadWriter', () => {
   test('DownloadWriter removes partial files left by killed nodes when it saves a download', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const { pid } = spawnSync(process.execPath, ['-e', '']); // This process ID belongs to a process that has exited.
-    const own = basename(makePartialPath(directory));
+    const own = basename(makePartialFilePath(directory));
     const [dead, elsewhere, longGone] = [
       own.replace(`-${process.pid}-`, `-${pid}-`),
       '.peerster-00000000-1-a',

@@ -5,8 +5,8 @@ import { type Packet, rumor, status } from '../../../../src/core/protocol/packet
 import {
   CpuMonitor,
   type CpuReport,
+  parseProcessCpuTime,
   parseThreadTimes,
-  parseUsedTime,
   readCpuUsage,
 } from '../../../../src/testbed/checker/machine/cpu-monitor.js';
 import {
@@ -203,10 +203,10 @@ describe('CpuMonitor', () => {
 });
 
 describe('process statistics in /proc', () => {
-  test('parseUsedTime includes child CPU time and handles a command name with spaces and parentheses', () => {
+  test('parseProcessCpuTime includes child CPU time and handles a command name with spaces and parentheses', () => {
     const stat = '7 (a) b (c) S 1 7 7 0 -1 4194304 99 98 97 96 10 5 20 1 20 0 11 0 3000 1 1';
-    expect(parseUsedTime(stat)).toBe(360);
-    expect(parseUsedTime('')).toBe(0);
+    expect(parseProcessCpuTime(stat)).toBe(360);
+    expect(parseProcessCpuTime('')).toBe(0);
   });
 
   test("parseThreadTimes converts a thread's running and waiting times to milliseconds", () => {

@@ -45,7 +45,7 @@ class CheckerHarness {
   }
 }
 
-describe('CoinCheck when a node resends a rumor after the acknowledgment timeout', () => {
+describe('CoinFlipCheck when a node resends a rumor after the acknowledgment timeout', () => {
   const violationsAfter = (
     strict: readonly string[],
     ...statuses: readonly (readonly [from: number, at: number, nextId: number, isAltered?: boolean])[]
@@ -58,12 +58,12 @@ describe('CoinCheck when a node resends a rumor after the acknowledgment timeout
     return harness.violated;
   };
 
-  test('CoinCheck treats a single resend of an acknowledged rumor as a violation (G13) only in strict mode', () => {
+  test('CoinFlipCheck treats a single resend of an acknowledged rumor as a violation (G13) only in strict mode', () => {
     expect(violationsAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
     expect(violationsAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
   });
 
-  test('CoinCheck allows a resend if the rumor was unacknowledged, was only just acknowledged, or was requested by a neighbor', () => {
+  test('CoinFlipCheck allows a resend if the rumor was unacknowledged, was only just acknowledged, or was requested by a neighbor', () => {
     expect(violationsAfter(['G13'])).toEqual([]);
     expect(violationsAfter(['G13'], [NEIGHBOR, 40, 1])).toEqual([]);
     expect(violationsAfter(['G13'], [NEIGHBOR, 1_000, 2])).toEqual([]);

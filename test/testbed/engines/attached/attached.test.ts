@@ -20,7 +20,7 @@ import {
   encodeProbe,
   OutboundLinks,
   type ReportedDatagram,
-  RunTag,
+  RunDatagramPrefix,
 } from '../../../../src/testbed/engines/attached/node/outbound-links.js';
 import {
   ClockOffset,
@@ -37,7 +37,7 @@ import { openTestEngine } from '../test-engine.js';
 const [BOB, EVE] = [createPeer('10.0.0.2', 5_000, 4), createPeer('10.0.0.3', 5_000, 4)];
 const HELLO = Uint8Array.of(1, 2, 3);
 /** HELLO as it appears on the wire, with the run's tag. */
-const TAGGED_HELLO = new RunTag('run').add(HELLO);
+const TAGGED_HELLO = new RunDatagramPrefix('run').add(HELLO);
 
 let links: OutboundLinks;
 
@@ -85,7 +85,7 @@ test('OutboundLinks exchanges greeting packets with manually added peers and blo
 
 test("OutboundLinks drops a neighbor's datagrams unless they are tagged as belonging to the current run", () => {
   openAnnLinks();
-  for (const bytes of [HELLO, new RunTag('another run').add(HELLO)])
+  for (const bytes of [HELLO, new RunDatagramPrefix('another run').add(HELLO)])
     expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
 });
 

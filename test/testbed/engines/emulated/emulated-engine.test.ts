@@ -1,7 +1,7 @@
 // Tests EmulatedEngine and its virtual time.
 
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { factoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
+import { strategyFactoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -287,7 +287,7 @@ test('a run has the same traffic whether the emulator passes packets and packet 
 
 test("a custom strategy's first message is sent immediately, without waiting for a capability exchange", async () => {
   const receivedAt: number[] = [];
-  const strategy = factoryFromFunction((node) => {
+  const strategy = strategyFactoryFromFunction((node) => {
     for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);
     return { onMessage: () => void receivedAt.push(node.now) };
   });

@@ -4,7 +4,7 @@ import { NamedTimers } from '../../../../src/testbed/engines/emulated/stdio-driv
 import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/stdio-manager.js';
 import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { StepLog } from '../../../../src/testbed/external/stdio/step-log.js';
-import { WATCHDOG_SLOTS, WatchdogWorker } from '../../../../src/testbed/external/stdio/step-watchdog.js';
+import { WATCHDOG_ARRAY_INDEXES, WatchdogWorker } from '../../../../src/testbed/external/stdio/step-watchdog.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
@@ -136,7 +136,7 @@ type Load = readonly [runs: number, waits: number];
  * step times out, in tenths of a second, or undefined if it does not time out within 20 s.
  */
 function lateAfter(...loads: readonly Load[]): number | undefined {
-  const shared = new Int32Array(Object.keys(WATCHDOG_SLOTS).length);
+  const shared = new Int32Array(Object.keys(WATCHDOG_ARRAY_INDEXES).length);
   const files = (path: string): string => {
     const [, pid = '', name = ''] = /^\/proc\/(\d+)\/(?:task\/\d+\/)?(\w+)$/.exec(path) ?? [];
     if (name === 'schedstat')
@@ -166,7 +166,7 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
   shared.set([1, 1_000, 7, 0]);
   for (let tenths = 1; tenths <= 200; tenths++) {
     vi.advanceTimersByTime(100);
-    if (shared[WATCHDOG_SLOTS.lateStep] === 1) return tenths;
+    if (shared[WATCHDOG_ARRAY_INDEXES.lateStep] === 1) return tenths;
   }
   return undefined;
 }

@@ -5,15 +5,15 @@ import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
 import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
 import {
-  bridgeLinks,
+  reconnectAroundRemovedNodes,
   ShrinkSearch,
   shrinkList,
   withoutNodes,
-  withValidTimeline,
+  withoutTimelineConflicts,
 } from '../../../../src/testbed/runner/shrink/search.js';
 import {
+  expandGeneratedEvents,
   findFailurePoint,
-  makeExplicit,
   type ShrinkResult,
   shrink,
   sizeOf,
@@ -165,7 +165,7 @@ assert: noneLost`);
     ]);
   });
 
-  test('makeExplicit keeps the workload message that caused an external program to exit', async () => {
+  test('expandGeneratedEvents keeps the workload message that caused an external program to exit', async () => {
     const respond = ({ event }: ProgramEvent): ProgramResponse => {
       if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [], lines: [] };
@@ -173,9 +173,9 @@ assert: noneLost`);
     const scenario = read(
       'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
     );
-    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(respond) })).workload).toHaveLength(
-      1,
-    );
+    expect(
+      (await expandGeneratedEvents(scenario, { ...OPTIONS, programStarter: fakePrograms(respond) })).workload,
+    ).toHaveLength(1);
   });
 
   test('shrink rejects a reduced scenario if the search is aborted before that scenario has been checked with built-in nodes', async () => {
@@ -323,7 +323,7 @@ workload: [{ poisson: 100 ms, messages: 20 }, { from: n2, burst: { messages: 2, 
 end: 4 s
 `;
 
-describe('makeExplicit', () => {
+describe('expandGeneratedEvents', () => {
   test.each([
     ...sampleUnlessThorough(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
       (topology) => `nodes: 12\ntopology: ${topology}`,
@@ -332,9 +332,9 @@ describe('makeExplicit', () => {
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',
     'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
-  ])('makeExplicit produces a scenario with the same run digest as the original: %s', async (shape) => {
+  ])('expandGeneratedEvents produces a scenario with the same run digest as the original: %s', async (shape) => {
     const scenario = read(`${shape}${SHARED}`);
-    const explicit = await makeExplicit(scenario, { seed: 7, invariants: false });
+    const explicit = await expandGeneratedEvents(scenario, { seed: 7, invariants: false });
     expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
     expect(explicit.workload.every(({ from, messages }) => from.length === 1 && messages === 1)).toBe(true);
     const again = read(formatNetworkFile(explicit));
@@ -368,14 +368,14 @@ describe('shrinkList', () => {
 });
 
 describe('node removal', () => {
-  test('bridgeLinks links nodes that were connected only through removed nodes', () => {
+  test('reconnectAroundRemovedNodes links nodes that were connected only through removed nodes', () => {
     const line = [
       ['a', 'b'],
       ['b', 'c'],
       ['c', 'd'],
     ] as const;
-    expect(bridgeLinks(line, new Set(['b', 'c']))).toEqual([['a', 'd']]);
-    expect(bridgeLinks([...line, ['a', 'd']], new Set(['b', 'c']))).toEqual([['a', 'd']]);
+    expect(reconnectAroundRemovedNodes(line, new Set(['b', 'c']))).toEqual([['a', 'd']]);
+    expect(reconnectAroundRemovedNodes([...line, ['a', 'd']], new Set(['b', 'c']))).toEqual([['a', 'd']]);
   });
 
   test('withoutNodes removes the links, workloads and timeline entries of removed nodes', () => {
@@ -403,20 +403,20 @@ timeline:
   });
 });
 
-test('withValidTimeline removes a restart action if the corresponding crash action was removed', () => {
+test('withoutTimelineConflicts removes a restart action if the corresponding crash action was removed', () => {
   const scenario = read(`
 nodes: [ann, bob]
 topology: [[ann, bob]]
 timeline: [{at: 1 s, crash: ann}, {at: 2 s, restart: ann}, {at: 3 s, pause: bob}]`);
-  const { timeline } = withValidTimeline({ ...scenario, timeline: scenario.timeline.slice(1) });
+  const { timeline } = withoutTimelineConflicts({ ...scenario, timeline: scenario.timeline.slice(1) });
   expect(timeline.map(({ at }) => at)).toEqual([3_000]);
 });
 
-test('withValidTimeline can remove thousands of timeline entries that conflict with the network', () => {
+test('withoutTimelineConflicts can remove thousands of timeline entries that conflict with the network', () => {
   const steps = Array.from({ length: 5_000 }, (_, at) => ({
     at: at + 1,
     action: { do: 'link', ends: ['ann', 'bob'] } as const,
   }));
   const scenario = { ...read('nodes: [ann, bob]\ntopology: [[ann, bob]]'), timeline: steps };
-  expect(withValidTimeline(scenario).timeline).toEqual([]);
+  expect(withoutTimelineConflicts(scenario).timeline).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
-import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
+import { makePartialFilePath } from '../../../../src/node/storage/partial-files.js';
 import { provenanceOf } from '../../../../src/testbed/report/provenance.js';
 import { runsCsv } from '../../../../src/testbed/report/sweep/csv.js';
 import type { SweepRun } from '../../../../src/testbed/report/sweep/metrics.js';
@@ -13,13 +13,13 @@ import { RunErrors } from '../../../../src/testbed/runner/sweep/run-jobs.js';
 import {
   collectSweepResults,
   combinationsOf,
+  listPlannedRuns,
   type PlannedRun,
   parseParameter,
-  runsOf,
   ShardRecorder,
   SweepDirectory,
   type SweepProvenance,
-  shardOf,
+  shardForRunNumber,
   toCsvCells,
 } from '../../../../src/testbed/runner/sweep/sweep-directory.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
@@ -27,7 +27,7 @@ import { makeTestDirectory } from '../../../support/test-directory.js';
 const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
 
 test('a sweep runs every parameter combination with the same seeds', () => {
-  const runs = runsOf({ parameters: PARAMETERS, seed: 7, runs: 2 });
+  const runs = listPlannedRuns({ parameters: PARAMETERS, seed: 7, runs: 2 });
   expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual([
     '1 0',
     '1 5%',
@@ -41,16 +41,16 @@ test('a sweep runs every parameter combination with the same seeds', () => {
 });
 
 test('adding runs to a sweep does not renumber the existing runs', () => {
-  const [few, many] = [2, 5].map((runs) => runsOf({ parameters: PARAMETERS, seed: 1, runs }));
+  const [few, many] = [2, 5].map((runs) => listPlannedRuns({ parameters: PARAMETERS, seed: 1, runs }));
   expect(many?.slice(0, few?.length)).toEqual(few);
 });
 
-test('shardOf splits a sweep into shards of equal size that each contain a mix of parameter combinations', () => {
+test('shardForRunNumber splits a sweep into shards of equal size that each contain a mix of parameter combinations', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (shards, combinations) => {
       const runs = Array.from({ length: combinations * shards * 12 }, (_, number) => number);
       const shares = Array.from({ length: shards }, (_, shard) =>
-        runs.filter((number) => shardOf(number, shards) === shard + 1),
+        runs.filter((number) => shardForRunNumber(number, shards) === shard + 1),
       );
       expect(shares.map((share) => share.length)).toEqual(shares.map(() => combinations * 12));
       const seen = shares.map((share) => new Set(share.map((number) => number % combinations)).size);
@@ -132,13 +132,13 @@ function record(directory: SweepDirectory, shard: number, shards: number, number
 }
 
 test('runs.csv does not depend on sharding, execution order or interruptions', () => {
-  const numbers = runsOf(SWEEP).map(({ number }) => number);
+  const numbers = listPlannedRuns(SWEEP).map(({ number }) => number);
   const tableOf = (visits: readonly (readonly [shard: number, shards: number, runs: number])[]): string => {
     const directory = SweepDirectory.openOrCreate(mkdtempSync(join(all, 'visits-')), SWEEP);
     for (const [shard, shards, most] of [...visits, [1, 1, numbers.length] as const]) {
       const known = directory.readRuns();
       const missing = numbers.filter(
-        (number) => shardOf(number, shards) === (shard % shards) + 1 && !known.has(number),
+        (number) => shardForRunNumber(number, shards) === (shard % shards) + 1 && !known.has(number),
       );
       record(directory, (shard % shards) + 1, shards, missing.slice(0, most));
     }
@@ -221,7 +221,7 @@ test('SweepDirectory removes the temporary files of a killed process and leaves 
   const shards = join(path, 'shards');
   mkdirSync(shards);
   const { pid } = spawnSync('true');
-  writeFileSync(makePartialPath(shards).replace(`-${process.pid}-`, `-${pid}-`), 'half');
+  writeFileSync(makePartialFilePath(shards).replace(`-${process.pid}-`, `-${pid}-`), 'half');
   const directory = SweepDirectory.openOrCreate(path, SWEEP);
   record(directory, 1, 1, [1, 2, 3]);
   expect(readdirSync(shards)).toEqual(['shard-1-of-1.jsonl']);
@@ -230,7 +230,7 @@ test('SweepDirectory removes the temporary files of a killed process and leaves 
 
 test('RunErrors gives up on a parameter combination after three errors, unless one of its runs has completed', () => {
   const errors = new RunErrors();
-  const [run] = runsOf(SWEEP) as [PlannedRun];
+  const [run] = listPlannedRuns(SWEEP) as [PlannedRun];
   for (let count = 0; count < 3; count++) errors.add(run, new Error('no'));
   expect(errors.isAbandoned(run)).toBe(true);
   errors.onCompleted(run);

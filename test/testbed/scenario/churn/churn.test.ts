@@ -6,8 +6,8 @@ import { mean } from '../../../../src/testbed/recording/statistics.js';
 import {
   type Churn,
   planChurn,
+  sampleDurationMs,
   samplePoissonInterval,
-  sampleWholeDuration,
 } from '../../../../src/testbed/scenario/churn/churn.js';
 import type { DurationDistribution } from '../../../../src/testbed/scenario/kinds.js';
 import { planTimeline } from '../../../../src/testbed/scenario/timeline/plan-timeline.js';
@@ -69,11 +69,11 @@ function fractionDown(entries: readonly TimelineEntry[]): number {
 describe('churn durations', () => {
   const random = new Random(1);
   const drawn = (lengths: DurationDistribution) =>
-    Array.from({ length: 100_000 }, () => sampleWholeDuration(lengths, random));
+    Array.from({ length: 100_000 }, () => sampleDurationMs(lengths, random));
   const fractionAbove = (numbers: readonly number[], threshold: number) =>
     numbers.filter((each) => each > threshold).length / numbers.length;
 
-  test('sampleWholeDuration follows the constant, exponential and Pareto distributions', () => {
+  test('sampleDurationMs follows the constant, exponential and Pareto distributions', () => {
     expect(new Set(drawn({ distribution: 'constant', ms: 70 }))).toEqual(new Set([70]));
     const sessions = drawn(exponential(10_000));
     expect(Math.abs(mean(sessions) / 10_000 - 1)).toBeLessThan(0.02);

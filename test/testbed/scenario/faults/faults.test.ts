@@ -5,7 +5,7 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import type { Fault, LinkFault } from '../../../../src/testbed/scenario/faults/fault.js';
 import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
-import { type ByteChange, DROP, PASS } from '../../../../src/testbed/scenario/links/link-rule.js';
+import { type DatagramCorruptor, DROP, PASS } from '../../../../src/testbed/scenario/links/link-rule.js';
 
 /** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
 const PAYLOAD_BYTES = 72;
@@ -176,7 +176,7 @@ describe('ActiveFaults', () => {
   test('a corruption fault flips one bit in a copy of the datagram and leaves the original unchanged', () => {
     const active = faults(everywhere({ kind: 'corruption', probability: 1 }));
     const bytes = Buffer.alloc(50); // Sockets and external programs provide datagrams as Buffers.
-    const corrupt = active.changeOf(0, 1) as ByteChange;
+    const corrupt = active.changeOf(0, 1) as DatagramCorruptor;
     const arrived = corrupt(bytes);
     expect(bytes.every((byte) => byte === 0)).toBe(true);
     expect(arrived.reduce((bits, byte) => bits + byte.toString(2).replaceAll('0', '').length, 0)).toBe(1);

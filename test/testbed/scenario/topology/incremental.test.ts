@@ -1,7 +1,7 @@
 // Tests the helpers that run a long computation in time slices.
 
 import { expect, test } from 'vitest';
-import { type EventLoop, runInSlices } from '../../../../src/testbed/engines/time-slicing.js';
+import { type EventLoop, runInTimeSlices } from '../../../../src/testbed/engines/time-slicing.js';
 import { type Incremental, runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';
 
 /**
@@ -30,15 +30,17 @@ function* work(steps: number, ms: number, loop: Loop): Incremental<string> {
   return 'done';
 }
 
-test('runInSlices yields to the event loop and reports progress every 20 ms', async () => {
+test('runInTimeSlices yields to the event loop and reports progress every 20 ms', async () => {
   const loop = new Loop();
   const reported: number[] = [];
-  expect(await runInSlices(work(10, 10, loop), { loop, onProgress: ({ count }) => reported.push(count) })).toBe('done');
+  expect(await runInTimeSlices(work(10, 10, loop), { loop, onProgress: ({ count }) => reported.push(count) })).toBe(
+    'done',
+  );
   expect(reported).toEqual([2, 4, 6, 8, 10]);
   expect(loop.yields).toBe(5);
 });
 
-test('runInSlices stops an aborted task and rejects with the abort reason', async () => {
+test('runInTimeSlices stops an aborted task and rejects with the abort reason', async () => {
   const loop = new Loop();
   const controller = new AbortController();
   let last = 0;
@@ -47,17 +49,17 @@ test('runInSlices stops an aborted task and rejects with the abort reason', asyn
     if (count === 4) controller.abort(new Error('enough'));
   };
   await expect(
-    runInSlices(work(10, 10, loop), { loop, signal: controller.signal, onProgress: onStep }),
+    runInTimeSlices(work(10, 10, loop), { loop, signal: controller.signal, onProgress: onStep }),
   ).rejects.toThrow('enough');
   expect(last).toBe(4);
 });
 
-test('runInSlices and runToCompletion propagate errors that the task throws', async () => {
+test('runInTimeSlices and runToCompletion propagate errors that the task throws', async () => {
   function* failing(): Incremental<void> {
     yield { unit: 'links', count: 0 };
     throw new Error('no such graph');
   }
-  await expect(runInSlices(failing())).rejects.toThrow('no such graph');
+  await expect(runInTimeSlices(failing())).rejects.toThrow('no such graph');
   expect(() => runToCompletion(failing())).toThrow('no such graph');
 });
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import {
-  findPath,
+  findOverrideKeyPath,
   parseNetworkFileWithOverrides,
   parseValues,
 } from '../../../../src/testbed/scenario/yaml/overrides.js';
@@ -130,6 +130,6 @@ test.each([
   ['los', 'did you mean "loss"'],
   ['topologie', 'did you mean "topology"'],
   ['weather', 'docs/reference/settings.md'],
-])('findPath rejects the unknown name %s and suggests an alternative', (name, advice) => {
-  expect(() => findPath(name)).toThrow(advice);
+])('findOverrideKeyPath rejects the unknown name %s and suggests an alternative', (name, advice) => {
+  expect(() => findOverrideKeyPath(name)).toThrow(advice);
 });

@@ -17,7 +17,7 @@ import type { Address } from '../../../../node/udp/addresses/address.js';
 import type { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import type { UdpNodeOptions } from '../../../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../../node/udp/udp-node.js';
-import { type DatagramPath, UdpSocket } from '../../../../node/udp/udp-socket.js';
+import { type DatagramTransport, UdpSocket } from '../../../../node/udp/udp-socket.js';
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
 import { deriveNodeRandom } from '../../options.js';
@@ -217,7 +217,7 @@ export class AttachableNode {
   }
 
   /** Wraps the socket so that datagrams pass through the run's links while a run is attached. */
-  private readonly wrapSocket = (socket: UdpSocket): DatagramPath => {
+  private readonly wrapSocket = (socket: UdpSocket): DatagramTransport => {
     this.socket = socket;
     return {
       send: (bytes, to) => (this.attachment?.links ?? socket).send(bytes, to),

@@ -14,7 +14,7 @@ import { Waiter } from '../../../../node/control/change-notifier.js';
 import { canonicalHost } from '../../../../node/udp/addresses/address.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
-import { datagramKind, rumorsIn } from '../../../scenario/courses/peerster.js';
+import { countRumorsInDatagram, datagramKind } from '../../../scenario/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
 
@@ -85,12 +85,12 @@ export class OutboundLinks {
   private readonly addressStatus = new Map<string, 'greeted' | 'accepted' | 'linked'>();
   /** JSON form of each active fault by fault ID, used to detect changes. */
   private readonly appliedFaults = new Map<string, string>();
-  private readonly tag: RunTag;
+  private readonly tag: RunDatagramPrefix;
   private readonly probing: NodeJS.Timeout;
 
   constructor(private readonly options: OutboundLinksOptions) {
     this.faults = new ActiveFaults(new Random(options.seed).fork('faults'));
-    this.tag = new RunTag(options.run);
+    this.tag = new RunDatagramPrefix(options.run);
     this.emulator = new LinkEmulator({
       behavior: this.faults,
       clock: () => SYSTEM_CLOCK.now(),
@@ -203,7 +203,14 @@ export class OutboundLinks {
   private report(now: number, { index: to }: Link, bytes: Uint8Array, delay: number): void {
     if (!this.reports.isWatched) return;
     const wall = SYSTEM_CLOCK.toWall(now);
-    this.reports.add({ wall, to, kind: datagramKind(bytes), bytes: bytes.length, delay, rumors: rumorsIn(bytes) });
+    this.reports.add({
+      wall,
+      to,
+      kind: datagramKind(bytes),
+      bytes: bytes.length,
+      delay,
+      rumors: countRumorsInDatagram(bytes),
+    });
   }
 
   /** Probes the neighbors that have not responded yet. Probes bypass the faults. */
@@ -253,7 +260,7 @@ const TAG_BYTES = 8;
  * the tag, rumors could leak between the run and the nodes' original network. A datagram that is too large to be tagged
  * is sent without a tag.
  */
-export class RunTag {
+export class RunDatagramPrefix {
   private readonly bytes: Uint8Array;
 
   constructor(run: string) {

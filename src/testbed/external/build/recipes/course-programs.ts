@@ -7,7 +7,7 @@
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../../scenario/courses/since-2021.js';
 import { noRecipeError, type Recipe } from './recipe.js';
-import { depthOf, type Source } from './source-tree.js';
+import { pathDepth, type Source } from './source-tree.js';
 
 const { programs } = COURSE_2018;
 
@@ -15,7 +15,7 @@ const { programs } = COURSE_2018;
  * Matches string literals, which are captured in group 1, as well as comments and Go struct tags, which are not
  * captured. Recognizes C-style comments and lines that start with `# `.
  */
-export const STRINGS_AND_COMMENTS =
+export const STRING_OR_COMMENT_PATTERN =
   /`(?:json|xml|yaml):[^`]*`|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)|\/\/.*|\/\*[^]*?(?:\*\/|(?![^]))|^[ \t]*# .*/gm;
 
 /**
@@ -24,7 +24,7 @@ export const STRINGS_AND_COMMENTS =
  */
 function findFlag(text: string, name: string): string | undefined {
   if (!text.includes(name)) return undefined;
-  const code = text.replace(STRINGS_AND_COMMENTS, '$1');
+  const code = text.replace(STRING_OR_COMMENT_PATTERN, '$1');
   const [string, key, property] = [
     `(?<=["'\`]-{0,2}${name})(?==?["'\`])`,
     `(?<=[{,\\]]\\s*${name})(?=\\s*:)`,
@@ -35,7 +35,7 @@ function findFlag(text: string, name: string): string | undefined {
 
 /** Whether the source code defines the flags of a course node. */
 export function definesNodeFlags(text: string): boolean {
-  return findFlag(text, programs.identifyingFlag) !== undefined || usesGossipnode(text) || isSince2021(text);
+  return findFlag(text, programs.identifyingFlag) !== undefined || importsNodeLibrary(text) || isSince2021(text);
 }
 
 function isSince2021(text: string): boolean {
@@ -46,7 +46,7 @@ function isSince2021(text: string): boolean {
  * Whether the source code imports the gossipnode library (see docs/guides/node-libraries.md). Such a program supports
  * all node flags and acts as its own client.
  */
-export function usesGossipnode(text: string): boolean {
+export function importsNodeLibrary(text: string): boolean {
   return /^[ \t]*(?:from|import) gossipnode\b|\/gossipnode"/m.test(text);
 }
 
@@ -68,14 +68,16 @@ export function definesClientFlags(text: string): boolean {
  *
  * @throws PROGRAM_FAILED if the choice is ambiguous.
  */
-export function findNode<T extends Source>(
+export function findNodeProgram<T extends Source>(
   programs: readonly T[],
   sources: readonly Source[],
   what: string,
 ): T | undefined {
   const others = programs.filter(({ text }) => !definesClientFlags(text));
-  const direct = chooseOutermost(others, `${what} with -gossipAddr`, ({ text }) => definesNodeFlags(text));
-  return direct ?? (sources.some(({ text }) => definesNodeFlags(text)) ? chooseOutermost(others, what) : undefined);
+  const direct = chooseShallowestSource(others, `${what} with -gossipAddr`, ({ text }) => definesNodeFlags(text));
+  return (
+    direct ?? (sources.some(({ text }) => definesNodeFlags(text)) ? chooseShallowestSource(others, what) : undefined)
+  );
 }
 
 /**
@@ -83,14 +85,14 @@ export function findNode<T extends Source>(
  *
  * @throws PROGRAM_FAILED if several matching sources are equally shallow, which makes the choice ambiguous.
  */
-export function chooseOutermost<T extends Source>(
+export function chooseShallowestSource<T extends Source>(
   sources: readonly T[],
   what: string,
   matches: (source: T) => boolean = () => true,
 ): T | undefined {
   const candidates = sources.filter(matches);
-  const depth = Math.min(...candidates.map(({ path }) => depthOf(path)));
-  const [first, second] = candidates.filter(({ path }) => depthOf(path) === depth);
+  const depth = Math.min(...candidates.map(({ path }) => pathDepth(path)));
+  const [first, second] = candidates.filter(({ path }) => pathDepth(path) === depth);
   if (second === undefined) return first;
   const names = candidates.map(({ path }) => path || 'the top-level directory').join(', ');
   throw noRecipeError(`found more than one ${what}: ${names}`);
@@ -122,7 +124,7 @@ export function nodeCommand(
 function flagsOf(texts: readonly string[]): readonly string[] {
   const { ui, ...required } = programs.nodeFlags;
   const isInAnySource = (isIn: (text: string) => boolean): boolean =>
-    texts.some((text) => usesGossipnode(text) || isIn(text));
+    texts.some((text) => importsNodeLibrary(text) || isIn(text));
   const optional = Object.entries(programs.optionalFlags).filter(([name]) =>
     isInAnySource((text) => definesFlag(text, name)),
   );

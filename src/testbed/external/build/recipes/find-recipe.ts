@@ -5,29 +5,29 @@
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
 import {
-  chooseOutermost,
+  chooseShallowestSource,
   clientFlags,
   definesClientFlags,
   definesNodeFlags,
   describePrograms,
-  findNode,
+  findNodeProgram,
   nodeCommand,
 } from './course-programs.js';
 import { createStartScript, findGoRecipe } from './go-recipe.js';
 import { convertLineEndings, noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
-import { findJavaScriptRecipe, findPythonRecipe, isTest, planPythonInstall } from './script-recipes.js';
+import { findJavaScriptRecipe, findPythonRecipe, isTestFile, planPythonInstall } from './script-recipes.js';
 import {
   commonDirectory,
-  depthOf,
   directoryOf,
   findDirectoryWith,
   isInside,
   joinPath,
   nameOf,
-  pathFrom,
+  pathDepth,
+  pathRelativeTo,
+  readMatchingSources,
   type Source,
   type SourceTree,
-  sourcesIn,
 } from './source-tree.js';
 
 /**
@@ -60,7 +60,7 @@ export function findRecipe(tree: SourceTree, options: RecipeOptions = {}): Recip
   if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'the directory contains no files');
   if (tree.paths.some((path) => path.endsWith('.go')))
     throw noRecipeError('cannot find a main package that defines -gossipAddr');
-  const node = tree.paths.find((path) => !isTest(path) && definesNodeFlags(tree.read(path)));
+  const node = tree.paths.find((path) => !isTestFile(path) && definesNodeFlags(tree.read(path)));
   throw noRecipeError(
     node === undefined
       ? 'cannot find a program that defines -gossipAddr'
@@ -93,7 +93,7 @@ function needsTopLevel({ paths }: SourceTree, recipe: Recipe, known: RecipeOptio
  */
 function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
   const directory = commonDirectory([recipe.directory, other]);
-  const home = pathFrom(directory, recipe.directory);
+  const home = pathRelativeTo(directory, recipe.directory);
   if (home === '') return recipe;
   const inside = (command: string): string => `cd ${formatShellWord(home)} && ${command}`;
   const files = Object.entries(recipe.files ?? {}).map(([name, text]) => [joinPath(home, name), text] as const);
@@ -114,7 +114,10 @@ function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
  * Make.
  */
 function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOptions): Recipe {
-  const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
+  const files = readMatchingSources(
+    tree,
+    (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTestFile(path),
+  );
   const scripts = files.filter(
     ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && definesClientFlags(text),
   );
@@ -131,7 +134,7 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOption
     bin: recipe.bin ?? own.bin,
     fetch: [...(recipe.fetch ?? []), ...own.fetch],
     fetchTrial: [...(recipe.fetchTrial ?? []), ...own.fetchTrial],
-    client: `${own.python} ${formatShellWord(pathFrom(recipe.directory, script.path))} ${clientFlags(script.text, '--')}`,
+    client: `${own.python} ${formatShellWord(pathRelativeTo(recipe.directory, script.path))} ${clientFlags(script.text, '--')}`,
   };
 }
 
@@ -141,10 +144,10 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOption
  * is produced.
  */
 function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
-  const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) =>
+  const source = readMatchingSources(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) =>
     definesClientFlags(text),
   );
-  const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
+  const makefiles = readMatchingSources(tree, (path) => MAKEFILE.test(nameOf(path)));
   const built = makefiles.flatMap(({ path, text }) =>
     programsOf(text).map((name) => ({ path, program: joinPath(directoryOf(path), name) })),
   );
@@ -153,8 +156,8 @@ function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
   );
   if (source === undefined || client === undefined) return narrow;
   const recipe = moveToCommonDirectory(narrow, directoryOf(client.path));
-  const program = formatShellWord(`./${pathFrom(recipe.directory, client.program)}`);
-  const makefile = pathFrom(recipe.directory, client.path);
+  const program = formatShellWord(`./${pathRelativeTo(recipe.directory, client.program)}`);
+  const makefile = pathRelativeTo(recipe.directory, client.path);
   return {
     ...recipe,
     steps: [...recipe.steps, `built the client with make, using ${client.path}`],
@@ -182,8 +185,8 @@ const FOREIGN_MAGIC = {
  * @throws PROGRAM_FAILED if the binary was built for another operating system.
  */
 function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
-  const files = sourcesIn(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
-  const candidates = files.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
+  const files = readMatchingSources(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
+  const candidates = files.toSorted((a, b) => pathDepth(a.path) - pathDepth(b.path));
   const node = candidates.find(
     ({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))),
   );
@@ -204,8 +207,8 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   const programs = [node, ...(client === undefined ? [] : [client])];
   const scripts = programs
     .filter(({ text }) => text.startsWith(SCRIPT_MAGIC))
-    .map(({ path }) => pathFrom(directory, path));
-  const found = programs.map(({ path }) => formatShellWord(pathFrom(directory, path)));
+    .map(({ path }) => pathRelativeTo(directory, path));
+  const found = programs.map(({ path }) => formatShellWord(pathRelativeTo(directory, path)));
   return {
     directory,
     steps: [`used ${found.join(' and ')} as submitted, because the node's source code was not found`],
@@ -232,7 +235,7 @@ const NON_PROGRAM_TARGET = /^(?:all|build|clean|default|install|test|run|help|fo
 function findMakeRecipe(tree: SourceTree): Recipe | undefined {
   const [makefile] = tree.paths
     .filter((path) => MAKEFILE.test(nameOf(path)))
-    .toSorted((a, b) => depthOf(a) - depthOf(b));
+    .toSorted((a, b) => pathDepth(a) - pathDepth(b));
   return makefile === undefined
     ? undefined
     : createBuildToolRecipe(tree, makefile, programsOf(tree.read(makefile)), 'make');
@@ -310,8 +313,8 @@ function programsOf(makefile: string): string[] {
  * @throws PROGRAM_FAILED if it is unclear which program is the node.
  */
 function findScriptRecipe(tree: SourceTree): Recipe | undefined {
-  const scripts = sourcesIn(tree, (path) => /^(?:CMakeLists\.txt|build\.sh)$/.test(nameOf(path)));
-  const [script, ...others] = scripts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
+  const scripts = readMatchingSources(tree, (path) => /^(?:CMakeLists\.txt|build\.sh)$/.test(nameOf(path)));
+  const [script, ...others] = scripts.toSorted((a, b) => pathDepth(a.path) - pathDepth(b.path));
   if (script === undefined) return undefined;
   // The outermost build file may delegate the definition of programs to nested files.
   const texts = [script.text, ...others.map(({ text }) => script.text + text)];
@@ -348,12 +351,12 @@ const TOOL_SETTINGS = '.cargo rust-toolchain rust-toolchain.toml';
 function findRustRecipe(tree: SourceTree): Recipe | undefined {
   const manifests = tree.paths
     .filter((path) => nameOf(path) === 'Cargo.toml')
-    .toSorted((a, b) => depthOf(a) - depthOf(b));
+    .toSorted((a, b) => pathDepth(a) - pathDepth(b));
   const [outermost] = manifests;
   if (outermost === undefined) return undefined;
   const directory = directoryOf(outermost);
   const binaries = manifests.flatMap((manifest) => binariesOf(tree, manifest));
-  const sources = sourcesIn(tree, (path) => path.endsWith('.rs') && isInside(path, directory));
+  const sources = readMatchingSources(tree, (path) => path.endsWith('.rs') && isInside(path, directory));
   const node = binaries.find(({ text }) => definesNodeFlags(text)) ?? onlyBinary(sources, binaries);
   if (node === undefined) return undefined;
   const client = binaries.find(({ text }) => definesClientFlags(text));
@@ -389,7 +392,7 @@ function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   const text = tree.read(manifest);
   const [, ...parts] = text.split(/^\[\[bin\]\]\s*$/m);
   const named = parts.map((part) => ({ name: valueIn(part, 'name'), path: valueIn(part, 'path') }));
-  const found = tree.paths.filter((path) => isInside(path, directory)).map((path) => pathFrom(directory, path));
+  const found = tree.paths.filter((path) => isInside(path, directory)).map((path) => pathRelativeTo(directory, path));
   const automatic = found.flatMap((path) => {
     const name =
       path === 'src/main.rs' ? valueIn(text, 'name') : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(path)?.[1];
@@ -426,13 +429,13 @@ const SOURCES = `${OUTPUT_DIRECTORY}/sources.txt`;
  * @throws PROGRAM_FAILED if the main class is ambiguous or required libraries were not submitted.
  */
 function findJavaRecipe(tree: SourceTree): Recipe | undefined {
-  const all = sourcesIn(tree, (path) => path.endsWith('.java'));
+  const all = readMatchingSources(tree, (path) => path.endsWith('.java'));
   const mainClasses = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
-  const node = findNode(mainClasses, all, 'main class');
+  const node = findNodeProgram(mainClasses, all, 'main class');
   if (node === undefined) return undefined;
   const directory = projectDirectory(tree, node);
   const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
-  const client = chooseOutermost(
+  const client = chooseShallowestSource(
     mainClasses,
     'client class',
     (each) => sources.includes(each) && definesClientFlags(each.text),
@@ -440,7 +443,7 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const jars = tree.paths.filter(
     (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );
-  const libraries = jars.map((path) => pathFrom(directory, path));
+  const libraries = jars.map((path) => pathRelativeTo(directory, path));
   const missing = libraries.length > 0 ? [] : findThirdPartyImports(sources);
   if (missing.length > 0) throw noRecipeError(formatMissing(missing));
   const start = ({ path, text }: Source): string => {
@@ -453,10 +456,10 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
       describePrograms('Java', node, client),
       `compiled the sources with javac${libraries.length === 0 ? '' : ` and the submitted libraries: ${libraries.join(', ')}`}`,
     ],
-    files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(directory, path)}"\n`).join('') },
+    files: { [SOURCES]: sources.map(({ path }) => `"${pathRelativeTo(directory, path)}"\n`).join('') },
     build: [
       `javac -encoding UTF-8 -d ${OUTPUT_DIRECTORY}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
-      ...(tree.paths.some((path) => isInside(pathFrom(directory, path), RESOURCES))
+      ...(tree.paths.some((path) => isInside(pathRelativeTo(directory, path), RESOURCES))
         ? [`cp -r ${RESOURCES}/. ${OUTPUT_DIRECTORY}/classes`]
         : []),
     ],

@@ -10,20 +10,20 @@ import {
   clientFlags,
   definesClientFlags,
   describePrograms,
-  findNode,
+  findNodeProgram,
+  importsNodeLibrary,
   nodeCommand,
-  STRINGS_AND_COMMENTS,
-  usesGossipnode,
+  STRING_OR_COMMENT_PATTERN,
 } from './course-programs.js';
 import { type Recipe, type RecipeOptions, SKIPPED_DIRECTORIES } from './recipe.js';
 import {
   commonDirectory,
-  depthOf,
   directoryOf,
   isInside,
   joinPath,
   nameOf,
-  pathFrom,
+  pathDepth,
+  pathRelativeTo,
   type Source,
   type SourceTree,
 } from './source-tree.js';
@@ -42,19 +42,19 @@ interface GoProgram {
 export function findGoRecipe(tree: SourceTree, { isInPlace = false }: RecipeOptions): Recipe | undefined {
   const packages = readGoPackages(tree);
   const mains = packages.filter(({ isMain }) => isMain);
-  const node = findNode(mains, packages, 'main package');
+  const node = findNodeProgram(mains, packages, 'main package');
   if (node === undefined) return undefined;
-  const client = findClient(packages, node) ?? (usesGossipnode(node.text) ? node : undefined);
+  const client = findClient(packages, node) ?? (importsNodeLibrary(node.text) ? node : undefined);
   const programs = assignModules(tree, packages, node, client);
   for (const program of programs) checkOwnPackages(program, tree, packages);
   const modules = [...new Set(programs.map(({ module }) => module))];
   const directory = commonDirectory(modules.map(({ directory: each }) => each));
   // Build the node next to its sources, as `go build` does, because programs often look for files relative to their
   // executable.
-  const home = isInPlace ? '' : pathFrom(directory, node.path);
+  const home = isInPlace ? '' : pathRelativeTo(directory, node.path);
   const paths = [
     'Peerster',
-    joinPath(pathFrom(directory, client?.path ?? directory), 'client'),
+    joinPath(pathRelativeTo(directory, client?.path ?? directory), 'client'),
     joinPath(home, 'Peerster'),
   ];
   const [startPath, clientPath, nodePath] = paths.map((path) => freePath(tree, directory, path)) as [
@@ -95,7 +95,7 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: RecipeOpti
  */
 export function createStartScript(home: string, program = ''): string {
   const { directories } = COURSE_2018.programs;
-  const links = `[ -L ${directories[0]} ] || { rm -rf ${directories.join(' ')}; ln -s ${'../'.repeat(depthOf(home))}* .; } 2> /dev/null`;
+  const links = `[ -L ${directories[0]} ] || { rm -rf ${directories.join(' ')}; ln -s ${'../'.repeat(pathDepth(home))}* .; } 2> /dev/null`;
   return `#!/bin/sh\ncd ${formatShellWord(home)} || exit\n${links}\nexec ${program}"$@"\n`;
 }
 
@@ -157,7 +157,7 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
     if (/^\/\/(?:go:build| \+build) /m.test(text)) continue;
     const paths = imports.map((imported) => renamedImport(imported, from, module, packages) ?? imported);
     for (const path of paths.filter((each) => isInside(each, module.path))) {
-      const directory = joinPath(module.directory, pathFrom(module.path, path));
+      const directory = joinPath(module.directory, pathRelativeTo(module.path, path));
       const found = packages.find((each) => each.path === directory);
       if (found !== undefined) needed.add(found);
       else if (
@@ -202,13 +202,15 @@ function prepareModule(
   // directory for consistency.
   const missing = hasVendorDirectory && module.isDeclared ? '' : missingInGoMod(goMod, moved);
   const written = module.isDeclared && missing === '' ? {} : { [file]: `${goMod.trimEnd()}\n${missing}` };
-  const files = Object.entries({ ...renamed, ...written }).map(([path, text]) => [pathFrom(root, path), text] as const);
+  const files = Object.entries({ ...renamed, ...written }).map(
+    ([path, text]) => [pathRelativeTo(root, path), text] as const,
+  );
   return {
     files: Object.fromEntries(files),
     fetch: needsFetch
       ? [
           inDirectory(
-            pathFrom(root, module.directory),
+            pathRelativeTo(root, module.directory),
             `go list -mod=mod -deps ${sources} > /dev/null && go mod vendor -e`,
           ),
         ]
@@ -238,7 +240,7 @@ function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, depen
   const exists = (path: string): boolean => tree.paths.some((each) => isInside(each, `${vendor}/${path}`));
   if (isDeclared || isListed || dependencies.length === 0) return isDeclared && isListed;
   const own = tree.paths
-    .filter((path) => isInside(path, vendor) && isCompiledFile(pathFrom(vendor, path)))
+    .filter((path) => isInside(path, vendor) && isCompiledFile(pathRelativeTo(vendor, path)))
     .map((path) => tree.read(path));
   const needed = [...dependencies, ...own.filter((text) => !isIgnoredFile(text)).flatMap(importsOf)];
   return needed.every((path) => isStandard(path) || exists(path));
@@ -266,8 +268,8 @@ function renameAll(
 }
 
 function buildCommand(program: GoProgram, root: string, isVendored: boolean, output: string): string {
-  const directory = pathFrom(root, program.module.directory);
-  const up = '../'.repeat(depthOf(directory));
+  const directory = pathRelativeTo(root, program.module.directory);
+  const up = '../'.repeat(pathDepth(directory));
   const build = (files: string): string =>
     `go build ${isVendored ? '-mod=vendor ' : ''}-o ${formatShellWord(`${up}${output}`)} ${files}`;
   return inDirectory(directory, [...filesOf(program)].map(build).join(' || '));
@@ -275,13 +277,13 @@ function buildCommand(program: GoProgram, root: string, isVendored: boolean, out
 
 /** Returns the program's package as an argument for `go`, relative to the module's directory. */
 function sourceOf({ program, module }: GoProgram): string {
-  const inside = pathFrom(module.directory, program.path);
+  const inside = pathRelativeTo(module.directory, program.path);
   return inside === '' ? '.' : formatShellWord(`./${inside}`);
 }
 
 /** Returns the possible source arguments for `go build`. The build tries each of them in order until one succeeds. */
 function filesOf(source: GoProgram): ReadonlySet<string> {
-  const inside = pathFrom(source.module.directory, source.program.path);
+  const inside = pathRelativeTo(source.module.directory, source.program.path);
   const lists = source.program.files?.map((names) =>
     names.map((name) => formatShellWord(joinPath(inside, name))).join(' '),
   );
@@ -300,12 +302,12 @@ function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string 
   const importing = tree.paths.find(
     (each) => isCompiledFile(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
   );
-  return `generated a go.mod file for module ${path}${importing === undefined ? '' : ` (name taken from an import in ${pathFrom(directory, importing)})`}`;
+  return `generated a go.mod file for module ${path}${importing === undefined ? '' : ` (name taken from an import in ${pathRelativeTo(directory, importing)})`}`;
 }
 
 /** Whether the package's path within a module is a valid import path. Go rejects spaces and non-ASCII characters. */
 function isImportable(module: string, { path }: GoPackage): boolean {
-  return /^[\w./~+-]*$/.test(pathFrom(module, path));
+  return /^[\w./~+-]*$/.test(pathRelativeTo(module, path));
 }
 
 /**
@@ -365,7 +367,7 @@ function importedModule(around: string, packages: readonly GoPackage[]): GoModul
   const countOf = ({ directory, path }: GoModule): number => counts.get(`${directory}\n${path}`) ?? 0;
   for (const module of found) counts.set(`${module.directory}\n${module.path}`, countOf(module) + 1);
   const rankOf = (module: GoModule): number =>
-    1e6 * countOf(module) + 1e3 * depthOf(module.directory) + depthOf(module.path);
+    1e6 * countOf(module) + 1e3 * pathDepth(module.directory) + pathDepth(module.path);
   return found.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
 }
 
@@ -408,14 +410,14 @@ function renamedImport(
   if (directory === undefined || !isInside(directory, module.directory)) return undefined;
   const alike = packages.filter(({ path }) => path.toLowerCase() === directory.toLowerCase());
   const found = alike.find(({ path }) => path === directory) ?? alike[0];
-  const path = found && joinPath(module.path, pathFrom(module.directory, found.path));
+  const path = found && joinPath(module.path, pathRelativeTo(module.directory, found.path));
   return path === imported ? undefined : path;
 }
 
 /** Returns the directory that an import probably refers to, or undefined if the import belongs to another project. */
 function guessDirectory(imported: string, from: string, module: GoModule): string | undefined {
   if (imported.startsWith('.')) return resolveDirectory(from, imported);
-  if (isInside(imported, module.path)) return joinPath(module.directory, pathFrom(module.path, imported));
+  if (isInside(imported, module.path)) return joinPath(module.directory, pathRelativeTo(module.path, imported));
   const parts = imported.split('/');
   if (!parts[0]?.includes('.')) return joinPath(module.directory, ...parts);
   const project = parts.findIndex((part) => part.toLowerCase() === nameOf(module.path).toLowerCase());
@@ -490,7 +492,7 @@ function readGoPackages(tree: SourceTree): readonly GoPackage[] {
  * it declares an identifier that is in use.
  */
 function withUsed(files: readonly Source[], others: readonly Source[]): readonly Source[] {
-  const code = files.map(({ text }) => text.replaceAll(STRINGS_AND_COMMENTS, '')).join('\n');
+  const code = files.map(({ text }) => text.replaceAll(STRING_OR_COMMENT_PATTERN, '')).join('\n');
   const isUsed = ({ text }: Source): boolean =>
     [...text.matchAll(/^(?:func|type|var|const)\s+(\w+)/gm)].some(
       ([line, name]) => !code.includes(line) && new RegExp(`\\b${name}\\b`).test(code),
@@ -533,7 +535,7 @@ function isCompiledFile(path: string): boolean {
 }
 
 function importsOf(text: string): string[] {
-  return [...text.replaceAll(STRINGS_AND_COMMENTS, '$1').matchAll(IMPORT_DECLARATION)].flatMap(([declaration]) =>
+  return [...text.replaceAll(STRING_OR_COMMENT_PATTERN, '$1').matchAll(IMPORT_DECLARATION)].flatMap(([declaration]) =>
     [...declaration.matchAll(IMPORT_SPEC)].map(([, , , path]) => path as string),
   );
 }

@@ -3,13 +3,13 @@
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 import {
-  chooseOutermost,
+  chooseShallowestSource,
   clientFlags,
   definesClientFlags,
   definesNodeFlags,
   describePrograms,
+  importsNodeLibrary,
   nodeCommand,
-  usesGossipnode,
 } from './course-programs.js';
 import { noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import {
@@ -18,10 +18,10 @@ import {
   isInside,
   joinPath,
   nameOf,
-  pathFrom,
+  pathRelativeTo,
+  readMatchingSources,
   type Source,
   type SourceTree,
-  sourcesIn,
 } from './source-tree.js';
 
 /**
@@ -39,14 +39,14 @@ const DEPENDENCY_FILES = ['requirements.txt', 'pyproject.toml'];
  * @throws PROGRAM_FAILED if the entry point is ambiguous or a requirement cannot be installed safely.
  */
 export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
-  const scripts = sourcesIn(
+  const scripts = readMatchingSources(
     tree,
-    (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTest(path),
+    (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTestFile(path),
   );
   const node = findScript(scripts, definesNodeFlags, 'Python file that defines -gossipAddr');
   if (node === undefined) return undefined;
   const client =
-    findScript(scripts, definesClientFlags, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
+    findScript(scripts, definesClientFlags, 'Python client file') ?? (importsNodeLibrary(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
   const inside = client !== undefined && isInside(client.path, directory) ? client : undefined;
   const { python, steps, ...packages } = planPythonInstall(
@@ -121,11 +121,11 @@ function findScript(scripts: readonly Source[], hasFlags: (text: string) => bool
   // Prefer a file that no other candidate imports. In the tutorial, for example, each chapter's script imports the
   // previous one, and the last script is the entry point.
   const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path)));
-  return chooseOutermost(last.length > 0 ? last : candidates, what);
+  return chooseShallowestSource(last.length > 0 ? last : candidates, what);
 }
 
 /** Whether a path names a test file in any language. Tests often mention node flags but are not nodes. */
-export function isTest(path: string): boolean {
+export function isTestFile(path: string): boolean {
   return /(?:^|\/)(?:tests?\/|test_[^/]*\.py$)|_test\.(?:py|go)$|\.(?:test|spec)\.\w+$/.test(path);
 }
 
@@ -178,9 +178,9 @@ function importDirectory(tree: SourceTree, path: string): string {
 function startCommand(tree: SourceTree, python: string, { path }: Source, directory: string): string {
   const home = importDirectory(tree, path);
   if (home === directoryOf(path) || !isInside(home, directory))
-    return `${python} ${formatShellWord(pathFrom(directory, path))}`;
-  const module = pathFrom(home, path).replace(/(?:\/__main__)?\.py$/, '');
-  const variable = home === directory ? '' : `env ${formatShellWord(`PYTHONPATH=${pathFrom(directory, home)}`)} `;
+    return `${python} ${formatShellWord(pathRelativeTo(directory, path))}`;
+  const module = pathRelativeTo(home, path).replace(/(?:\/__main__)?\.py$/, '');
+  const variable = home === directory ? '' : `env ${formatShellWord(`PYTHONPATH=${pathRelativeTo(directory, home)}`)} `;
   return `${variable}${python} -m ${module.replaceAll('/', '.')}`;
 }
 
@@ -218,11 +218,14 @@ const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
  *   TypeScript.
  */
 export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
-  const sources = sourcesIn(tree, (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTest(path));
-  const node = chooseOutermost(sources, 'file that defines -gossipAddr', ({ text }) => definesNodeFlags(text));
+  const sources = readMatchingSources(
+    tree,
+    (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTestFile(path),
+  );
+  const node = chooseShallowestSource(sources, 'file that defines -gossipAddr', ({ text }) => definesNodeFlags(text));
   if (node === undefined) return undefined;
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
-  const client = chooseOutermost(
+  const client = chooseShallowestSource(
     sources,
     'client file',
     ({ path, text }) => isInside(path, directory) && definesClientFlags(text),
@@ -230,7 +233,7 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const manifest = readManifest(tree, directory);
   const isTyped = /\.[cm]?ts$/.test(node.path);
   const language = isTyped ? 'TypeScript' : 'JavaScript';
-  const built = (source: Source): string => compiledPath(tree, directory, pathFrom(directory, source.path));
+  const built = (source: Source): string => compiledPath(tree, directory, pathRelativeTo(directory, source.path));
   const packages = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
   return {
     directory,
@@ -291,5 +294,5 @@ function compiledPath(tree: SourceTree, directory: string, path: string): string
     new RegExp(`"${name}"\\s*:\\s*"(?:\\./)?([^"]*?)/?"`).exec(text)?.[1];
   const [out, root = path.startsWith('src/') ? 'src' : ''] = [option('outDir'), option('rootDir')];
   if (out === undefined) return compiled;
-  return joinPath(out, root !== '.' && isInside(compiled, root) ? pathFrom(root, compiled) : compiled);
+  return joinPath(out, root !== '.' && isInside(compiled, root) ? pathRelativeTo(root, compiled) : compiled);
 }

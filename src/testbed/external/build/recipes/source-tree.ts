@@ -16,7 +16,7 @@ export interface Source {
 }
 
 /** Reads the files whose paths satisfy `isWanted`. */
-export function sourcesIn(tree: SourceTree, isWanted: (path: string) => boolean): readonly Source[] {
+export function readMatchingSources(tree: SourceTree, isWanted: (path: string) => boolean): readonly Source[] {
   return tree.paths.filter(isWanted).map((path) => ({ path, text: tree.read(path) }));
 }
 
@@ -39,11 +39,11 @@ export function isInside(path: string, directory: string): boolean {
 }
 
 /** Returns `path` relative to `directory`, which must contain it. */
-export function pathFrom(directory: string, path: string): string {
+export function pathRelativeTo(directory: string, path: string): string {
   return directory === '' ? path : path.slice(directory.length + 1);
 }
 
-export function depthOf(path: string): number {
+export function pathDepth(path: string): number {
   return path === '' ? 0 : path.split('/').length;
 }
 

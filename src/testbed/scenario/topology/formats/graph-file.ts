@@ -5,12 +5,12 @@
 
 import { type AddNote, lineError, parseRows, type TextRow, toLowercaseWords } from '../../text-rows.js';
 import {
-  checkBrackets,
   checkGraphFormat,
   checkLinkRows,
   FORMAT_DETECTION_LENGTH,
   isNumber,
   isSymmetricAdjacency,
+  rejectUnclosedBrackets,
 } from '../../unsupported-formats.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
@@ -159,7 +159,7 @@ function detectAdjacencyList(rows: readonly TextRow[]): readonly TextRow[] | und
 }
 
 function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGraph {
-  checkBrackets(rows.filter(({ text }) => !/: +"/.test(text)));
+  rejectUnclosedBrackets(rows.filter(({ text }) => !/: +"/.test(text)));
   addNote('the file is treated as an adjacency list, with one node and its neighbors on each line');
   const builder = new GraphBuilder();
   for (const { line, fields } of rows) {

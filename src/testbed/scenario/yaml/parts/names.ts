@@ -12,7 +12,7 @@ import type { NodePatterns } from '../../node-patterns.js';
 import { checked, type Field, listOf, record, tuple } from '../shape/compounds.js';
 import { scalar, sourceText } from '../shape/scalars.js';
 import { settingValue } from '../shape/setting-value.js';
-import type { Shape } from '../shape/shape.js';
+import type { YamlSchema } from '../shape/shape.js';
 import { writeDuration } from '../write/values.js';
 
 const MAX_NAME_LENGTH = 200;
@@ -20,15 +20,15 @@ const MAX_NAME_LENGTH = 200;
 const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MAX_NAME_LENGTH };
 
 /** Parses a node name. Numbers and booleans are accepted as names exactly as they are written. */
-export const nodeName: Shape<string> = nameShape('a node name');
+export const nodeName: YamlSchema<string> = nameSchema('a node name');
 
-const pattern: Shape<string> = nameShape('a node name or pattern, for example n3 or n*');
+const pattern: YamlSchema<string> = nameSchema('a node name or pattern, for example n3 or n*');
 
 /**
  * Returns a schema for names. Names in typographic quotes are rejected, because YAML would treat those quotes as part
  * of the name.
  */
-function nameShape(title: string): Shape<string> {
+function nameSchema(title: string): YamlSchema<string> {
   return checked(scalar(title, NAME_SCHEMA, parseName, sourceText), (name, written) =>
     /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
       ? `${written} is enclosed in typographic quotes; use straight quotes: "${name.slice(1, -1)}"`
@@ -36,13 +36,13 @@ function nameShape(title: string): Shape<string> {
   );
 }
 
-export const nodeNames: Shape<readonly string[]> = listOf(
+export const nodeNames: YamlSchema<readonly string[]> = listOf(
   pattern,
   'one or more node names or patterns, for example n3, n* or [n1, n2]',
 );
 
 /** Parses a list of node groups, for example `[n1, [n2, n3], "*"]`. */
-export const nodeGroups: Shape<readonly NodePatterns[]> = listOf(
+export const nodeGroups: YamlSchema<readonly NodePatterns[]> = listOf(
   nodeNames,
   'a list of node groups, for example [[n1, n2], "*"]',
 );
@@ -62,10 +62,10 @@ function parseName(value: unknown): string | undefined {
 export const pairOfNames = tuple<[string, string]>('two node names, for example [ann, bob]', nodeName, nodeName);
 
 /** Parses a map of node settings, keyed by setting name. */
-export const nodeSettings: Shape<Partial<Settings>> = record(
+export const nodeSettings: YamlSchema<Partial<Settings>> = record(
   'a settings map',
   Object.fromEntries(SETTING_NAMES.map((name) => [name, fieldOf(name)])),
-) as Shape<Partial<Settings>>;
+) as YamlSchema<Partial<Settings>>;
 
 function fieldOf(name: SettingName): Field<number> {
   const { unit, description, default: value, strategy }: SettingDefinition = SETTING_DEFINITIONS[name];

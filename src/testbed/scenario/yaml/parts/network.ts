@@ -2,15 +2,15 @@
 // and the JSON Schema are generated from these definitions. The top-level keys are at the end of this file, after the
 // nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
-import { type AttachedNode, mapCredentials } from '../../attached-node.js';
+import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
-import { withCourseCommands } from '../../programs/commands.js';
+import { withDefaultCourseCommands } from '../../programs/commands.js';
 import {
   DEFAULT_PROGRAM,
   defaultEngineFor,
-  LIMIT_FIELDS,
   PROGRAM_INTERFACES,
+  PROGRAM_LIMIT_FIELDS,
   type ProgramAssignment,
 } from '../../programs/external-program.js';
 import { EMPTY_SCENARIO, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
@@ -18,10 +18,10 @@ import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';
 import { hasLinkProperties, type LinkWithProperties } from '../../topology/formats/named-graph.js';
 import type { ArrivalProcess, Workload } from '../../workload.js';
-import { fieldShape, fieldsShape } from '../kind-syntax.js';
+import { schemaForField, schemaForFieldMap } from '../kind-syntax.js';
 import { listOf, record, transform, withShorthand } from '../shape/compounds.js';
 import { bool, choice, integer, scalar, text } from '../shape/scalars.js';
-import type { ParseContext, Shape } from '../shape/shape.js';
+import type { ParseContext, YamlSchema } from '../shape/shape.js';
 import { byteRange, duration } from '../shape/units.js';
 import { variant } from '../shape/variant.js';
 import { readYamlSnippet } from '../yaml-file.js';
@@ -29,7 +29,7 @@ import { nodeName, nodeNames, nodeSettings, pairOfNames, profile } from './names
 import { strategy } from './strategy.js';
 import { assertions, churn, links, mobility, timeline } from './timeline.js';
 
-const address: Shape<string> = scalar(
+const address: YamlSchema<string> = scalar(
   'a host:port address, for example 10.0.0.5:5000 or n1.example.org:5000',
   { type: 'string', pattern: ':[0-9]+$' },
   (value) => (typeof value === 'string' && /^\S+:\d{1,5}$/.test(value) ? value : undefined),
@@ -101,7 +101,7 @@ function checkDistinct(nodes: readonly AttachedNode[], key: 'name' | 'api' | 'go
  * missing file is treated as an empty list, because deployment files are generated from the network file before the
  * nodes exist.
  */
-const attachedNodes: Shape<readonly AttachedNode[]> = {
+const attachedNodes: YamlSchema<readonly AttachedNode[]> = {
   title: 'the path to a node list, relative to this file',
   schema: text.schema,
   read(node, context) {
@@ -110,7 +110,7 @@ const attachedNodes: Shape<readonly AttachedNode[]> = {
     const directory = path.slice(0, path.lastIndexOf('/') + 1);
     const fromDirectory = (credential: string): string =>
       credential.startsWith('/') ? credential : directory + credential;
-    return context.include(path, node, (content) => mapCredentials(parseNodeList(content), fromDirectory), []);
+    return context.include(path, node, (content) => mapCredentialPaths(parseNodeList(content), fromDirectory), []);
   },
 };
 
@@ -127,7 +127,7 @@ const count = integer(1, MAX_NODES);
 const names = listOf(nodeName);
 
 /** Parses the `nodes` key: a node count, a list of names, or a count with a name prefix. */
-const nodes: Shape<readonly ScenarioNode[]> = {
+const nodes: YamlSchema<readonly ScenarioNode[]> = {
   title: 'a node count (for example, 20), a list of names (for example, [ann, bob]) or { count, prefix }',
   schema: { anyOf: [count.schema, { type: 'array', items: nodeName.schema, minItems: 1 }, counted.schema] },
   read(node, context) {
@@ -163,7 +163,7 @@ const override = record('an override', {
 });
 
 /** Parses the list of per-node overrides. */
-const overrides: Shape<readonly NodeOverride[]> = listOf(
+const overrides: YamlSchema<readonly NodeOverride[]> = listOf(
   transform(override, ({ nodes, settings = {}, strategy }): NodeOverride => ({ nodes, settings, strategy })),
   'a list of per-node overrides',
 );
@@ -178,13 +178,13 @@ interface TopologyPart {
 /** Parses a link that has its own delay or bandwidth. */
 const describedLink = record('a link', {
   link: { shape: pairOfNames, description: 'Names of the two nodes that the link connects.', required: true },
-  delay: { shape: fieldShape({ unit: 'ms' }), description: 'Delay of every packet on the link.' },
+  delay: { shape: schemaForField({ unit: 'ms' }), description: 'Delay of every packet on the link.' },
   bytesPerSecond: {
-    shape: fieldShape({ unit: 'bytes', min: 1 }),
+    shape: schemaForField({ unit: 'bytes', min: 1 }),
     description: 'Bandwidth of each direction of the link, in bytes per second.',
   },
 });
-const edge: Shape<LinkWithProperties> = withShorthand(
+const edge: YamlSchema<LinkWithProperties> = withShorthand(
   transform(pairOfNames, (ends): LinkWithProperties => ({ ends })),
   transform(describedLink, ({ link: ends, ...properties }) => ({ ends, ...properties }) as LinkWithProperties),
 );
@@ -199,7 +199,7 @@ const topologyFile = record('a graph file reference', {
 });
 
 /** Parses the `topology` key: a generator specification, a list of links or a reference to a graph file. */
-const topology: Shape<TopologyPart> = {
+const topology: YamlSchema<TopologyPart> = {
   title:
     'a topology name (for example, ring or regular:4), a list of links (for example, [[ann, bob], [bob, eve]]) or { file: graph.graphml }',
   schema: { anyOf: [{ type: 'string' }, { type: 'array', items: edge.schema }, topologyFile.schema] },
@@ -270,7 +270,7 @@ const entry = variant('a workload', COMMON, {
 type ParsedWorkload = NonNullable<ReturnType<typeof entry.read>>;
 
 /** Parses one or more workloads. */
-const workload: Shape<readonly Workload[]> = listOf(transform(entry, toWorkload), 'one or more workloads');
+const workload: YamlSchema<readonly Workload[]> = listOf(transform(entry, toWorkload), 'one or more workloads');
 
 function toWorkload(parsed: ParsedWorkload): Workload {
   const { from = 'any' as const, start = 0, until: end, messages, size, text, files } = parsed.common;
@@ -325,13 +325,13 @@ const program = record('a program', {
       'Regular expression that matches the line that a node prints when it delivers a message. Use this key for nodes that implement a custom protocol (see docs/guides/external-nodes.md). The message text is the first capture group, or the whole match if there is no group.',
   },
   limits: {
-    shape: fieldsShape('a map of resource limits', LIMIT_FIELDS),
+    shape: schemaForFieldMap('a map of resource limits', PROGRAM_LIMIT_FIELDS),
     description: 'Resource limits for each node.',
   },
 });
 
 /** Parses the assignments of external programs to nodes. Directory paths are returned as written. */
-const programs: Shape<readonly ProgramAssignment[]> = listOf(
+const programs: YamlSchema<readonly ProgramAssignment[]> = listOf(
   transform(program, toAssignment),
   'one or more external programs',
 );
@@ -349,7 +349,7 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
     deliveryPattern,
     limits,
   } = parsed;
-  const commands = withCourseCommands({ directory, build, node, client });
+  const commands = withDefaultCourseCommands({ directory, build, node, client });
   return {
     nodes,
     program: {
@@ -365,9 +365,9 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
 }
 
 /** Parses the `storage` key into a disk configuration, or into undefined if nodes have no disks. */
-const storage: Shape<DiskBehavior | undefined> = withShorthand(
+const storage: YamlSchema<DiskBehavior | undefined> = withShorthand(
   transform(bool, (hasDisks) => (hasDisks ? RELIABLE_DISK : undefined)),
-  fieldsShape('a storage configuration', DISK_FIELDS),
+  schemaForFieldMap('a storage configuration', DISK_FIELDS),
 );
 
 /** Default maximum duration of a run that waits for convergence. */
@@ -458,7 +458,7 @@ const fields = record('a network definition', {
 /**
  * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
  */
-export const network: Shape<Scenario> = transform(fields, toScenario);
+export const network: YamlSchema<Scenario> = transform(fields, toScenario);
 
 /** Converts the parsed keys into a scenario, using default values for omitted keys. */
 function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {

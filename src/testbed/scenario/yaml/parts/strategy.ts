@@ -7,10 +7,10 @@ import { catchError } from '../../checks/problem.js';
 import { formatStrategyReference, parseStrategyReference } from '../../strategy-reference.js';
 import { checked, keyOf, record, transform, withShorthand } from '../shape/compounds.js';
 import { invalidValueMessage, scalar, text } from '../shape/scalars.js';
-import type { Shape } from '../shape/shape.js';
+import type { YamlSchema } from '../shape/shape.js';
 
 /** Parses the name of a built-in strategy or the path of a custom module. */
-const strategyName: Shape<string> = {
+const strategyName: YamlSchema<string> = {
   title: 'tree, mongering, simple, or the path to a custom strategy',
   schema: text.schema,
   read(node, context) {
@@ -28,7 +28,7 @@ const parameter = scalar('a number, string or boolean', { type: ['number', 'stri
  * Parses the parameters of a custom strategy. Any key is accepted, because only the strategy module defines the valid
  * names.
  */
-const parameters: Shape<StrategyParameters> = {
+const parameters: YamlSchema<StrategyParameters> = {
   title: 'a map of parameters, for example { fanOut: 3 }',
   schema: { type: 'object', additionalProperties: parameter.schema },
   read(node, context) {
@@ -66,7 +66,7 @@ const customStrategy = checked(strategyWithParameters, ({ module, parameters: ch
 );
 
 /** Parses a dissemination strategy into a built-in name or a module reference with a query string of parameters. */
-export const strategy: Shape<string> = withShorthand(
+export const strategy: YamlSchema<string> = withShorthand(
   strategyName,
   transform(customStrategy, (written) => {
     const { path, parameters: own } = parseStrategyReference(written.module);

@@ -3,13 +3,13 @@
 import { ASSERTION_KINDS, type Assertion, assertionDefinition } from '../../assertion.js';
 import { CHURN_FIELDS, CHURN_KINDS, type Churn } from '../../churn/churn.js';
 import {
-  durationProblem,
   FAULT_KINDS,
   type Fault,
   type FaultDefinition,
   type FaultKind,
   faultFields,
   type LinkFault,
+  validateFaultDuration,
 } from '../../faults/fault.js';
 import {
   getLinkSelectorDefinition,
@@ -18,7 +18,12 @@ import {
   type LinkSelectorDefinition,
   type LinkSelectorKind,
 } from '../../faults/link-selector.js';
-import { defaultsOf, type KindDefinition, type KindFields, rangeProblem } from '../../kinds.js';
+import {
+  defaultFieldValues,
+  describeRangeIfViolated,
+  type FieldDefinitions,
+  type KindDefinition,
+} from '../../kinds.js';
 import {
   MOBILITY_FIELDS,
   type Mobility,
@@ -31,17 +36,17 @@ import type { NodePatterns } from '../../node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../timeline/timeline-entry.js';
 import { parseChurnTrace, parsePositionTrace } from '../../traces.js';
 import {
-  fieldShape,
-  fieldsShape,
-  kindShape,
   outOfRangeMessage,
+  schemaForField,
+  schemaForFieldMap,
+  schemaForKind,
   toYamlMapFields,
   writeFields,
   writeKind,
 } from '../kind-syntax.js';
 import { checked, type Field, listOf, record, transform, tuple, withShorthand } from '../shape/compounds.js';
-import { fileOf, literal, scalar, text } from '../shape/scalars.js';
-import type { Shape } from '../shape/shape.js';
+import { literal, referencedFile, scalar, text } from '../shape/scalars.js';
+import type { YamlSchema } from '../shape/shape.js';
 import { duration, linkDelayRange } from '../shape/units.js';
 import { type VariantKind, variant, variantKinds } from '../shape/variant.js';
 import { mapDefined, writeDuration, writeDurationRange, writeList } from '../write/values.js';
@@ -49,9 +54,9 @@ import { readYamlSnippet } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 
 /** The YAML schema of each fault kind, keyed by its name in network files. */
-const FAULT_SHAPES = variantKinds<FaultKind, FaultDefinition, Fault>(FAULT_KINDS, faultKind);
+const FAULT_SCHEMAS = variantKinds<FaultKind, FaultDefinition, Fault>(FAULT_KINDS, faultKind);
 
-const oneFault = variant('a fault', {}, FAULT_SHAPES);
+const oneFault = variant('a fault', {}, FAULT_SCHEMAS);
 
 /** Parses a fault from its kind and its value in network file syntax. Throws YamlFileError if either is invalid. */
 export function parseFault(kind: string, value = ''): Fault {
@@ -64,7 +69,7 @@ export function parseSelector(text: string): LinkSelector {
 }
 
 function faultKind(kind: string, { description, fields, distributions = {} }: FaultDefinition): VariantKind<Fault> {
-  const shape = fields === undefined ? distributionShape(kind, distributions) : kindShape(kind, fields);
+  const shape = fields === undefined ? distributionSchema(kind, distributions) : schemaForKind(kind, fields);
   const hasNoFields = fields !== undefined && Object.keys(fields).length === 0;
   return {
     description,
@@ -75,14 +80,19 @@ function faultKind(kind: string, { description, fields, distributions = {} }: Fa
 }
 
 /** Returns a schema that accepts a named distribution, or a single duration or a range of durations as shorthand. */
-function distributionShape(title: string, distributions: NonNullable<FaultDefinition['distributions']>): Shape<object> {
+function distributionSchema(
+  title: string,
+  distributions: NonNullable<FaultDefinition['distributions']>,
+): YamlSchema<object> {
   const kinds = variantKinds(distributions, (name, { description, fields }) => ({
     description,
-    shape: kindShape(name, fields),
+    shape: schemaForKind(name, fields),
   }));
   return withShorthand<object>(
     transform(
-      checked(linkDelayRange, ({ max }, written) => outOfRangeMessage(written, rangeProblem({ unit: 'ms' }, max))),
+      checked(linkDelayRange, ({ max }, written) =>
+        outOfRangeMessage(written, describeRangeIfViolated({ unit: 'ms' }, max)),
+      ),
       ({ min, max }) => (min === max ? { distribution: 'constant', ms: min } : { distribution: 'uniform', min, max }),
     ),
     transform(variant(`a ${title} distribution`, {}, kinds), ({ kind, value }) => ({
@@ -111,7 +121,7 @@ const selectorKinds = variant(
 );
 
 /** Parses a link selector: `all`, a list of nodes, or a map such as `{ between: [n1, n2] }`. */
-const linkSelector: Shape<LinkSelector> = withShorthand(
+const linkSelector: YamlSchema<LinkSelector> = withShorthand(
   transform(
     nodeNames,
     (nodes): LinkSelector =>
@@ -127,13 +137,13 @@ const FAULT_FIELDS = {
 
 const linkSettings = record('a "links" entry', {
   ...Object.fromEntries(
-    Object.entries(FAULT_SHAPES).map(([name, { shape, description }]) => [name, { shape, description }]),
+    Object.entries(FAULT_SCHEMAS).map(([name, { shape, description }]) => [name, { shape, description }]),
   ),
   ...FAULT_FIELDS,
-} as Readonly<Record<keyof typeof FAULT_SHAPES, Field<Fault>>> & typeof FAULT_FIELDS);
+} as Readonly<Record<keyof typeof FAULT_SCHEMAS, Field<Fault>>> & typeof FAULT_FIELDS);
 
 /** Parses the `links` key, which lists the faults that are active from the start. */
-export const links: Shape<readonly LinkFault[]> = transform(
+export const links: YamlSchema<readonly LinkFault[]> = transform(
   listOf(
     transform(linkSettings, toLinkFaults),
     'one or more sets of link faults, for example { delay: 20 ms, loss: 1% }',
@@ -197,19 +207,19 @@ export function writeLinks(faults: readonly LinkFault[]): readonly object[] {
 const { memory } = ACTION_KINDS.restart.fields;
 
 /** Parses a timeline entry. The entry's value is an action, a fault, or the link selector of a partition. */
-const entryShape = variant(
+const entrySchema = variant(
   'a timeline entry',
   {
     at: { shape: duration, description: 'Time of the action, measured from the end of the warm-up.', required: true },
     for: {
-      shape: checked(duration, durationProblem),
+      shape: checked(duration, validateFaultDuration),
       description: 'Duration of the fault. By default, the fault is active until it is healed.',
     },
-    memory: { shape: fieldShape(memory), description: `${memory.description} Default: ${memory.default}.` },
+    memory: { shape: schemaForField(memory), description: `${memory.description} Default: ${memory.default}.` },
     ...FAULT_FIELDS,
   },
   {
-    ...FAULT_SHAPES,
+    ...FAULT_SCHEMAS,
     partition: partitionKind(
       'across',
       'Drops all packets between the given groups. Use "*" as the last group to select all remaining nodes.',
@@ -230,10 +240,11 @@ function actionKind(
   kind: string,
   { description, fields, allowsBareName = false }: KindDefinition,
 ): VariantKind<TimelineAction> {
-  const toValue = (value: object): TimelineAction => ({ do: kind, ...defaultsOf(fields), ...value }) as TimelineAction;
+  const toValue = (value: object): TimelineAction =>
+    ({ do: kind, ...defaultFieldValues(fields), ...value }) as TimelineAction;
   return {
     description,
-    shape: transform(kindShape(kind, nestedFields(fields)), toValue),
+    shape: transform(schemaForKind(kind, nestedFields(fields)), toValue),
     with: 'memory' in fields ? ['memory'] : [],
     ...(allowsBareName && { bareValue: toValue({}) }),
   };
@@ -243,18 +254,18 @@ function actionKind(
  * Returns the fields that are nested under an action's key in a timeline entry. The `memory` field is excluded because
  * it is written next to that key, as in `{ at: 1 s, restart: n3, memory: lost }`.
  */
-function nestedFields(fields: KindFields): KindFields {
+function nestedFields(fields: FieldDefinitions): FieldDefinitions {
   const { memory: _, ...own } = fields;
   return own;
 }
 
 /** Parses the `timeline` key, which lists scheduled faults and actions. */
-export const timeline: Shape<readonly TimelineEntry[]> = listOf(
-  transform(entryShape, (one): TimelineEntry => ({ at: one.common.at, action: toAction(one) })),
+export const timeline: YamlSchema<readonly TimelineEntry[]> = listOf(
+  transform(entrySchema, (one): TimelineEntry => ({ at: one.common.at, action: toAction(one) })),
   'a list of timeline entries',
 );
 
-function toAction({ value, common }: NonNullable<ReturnType<typeof entryShape.read>>): TimelineAction {
+function toAction({ value, common }: NonNullable<ReturnType<typeof entrySchema.read>>): TimelineAction {
   const { on = { links: 'all' }, id, for: durationMs, memory: memoryMode } = common;
   if ('do' in value) return memoryMode === undefined ? value : ({ ...value, memory: memoryMode } as TimelineAction);
   const fault: { on: LinkSelector; fault: Fault } =
@@ -286,14 +297,14 @@ function writeFaultAction({
   return { [on.links === 'across' ? 'partition' : 'oneWayPartition']: writeGroups(on.groups), ...common };
 }
 
-const assertionShape = variant(
+const assertionSchema = variant(
   'an assertion',
   {},
   variantKinds<Assertion['kind'], KindDefinition, Assertion>(ASSERTION_KINDS, assertionKind),
 );
 
-export const assertions: Shape<readonly Assertion[]> = listOf(
-  transform(assertionShape, ({ value }) => ({ ...value })),
+export const assertions: YamlSchema<readonly Assertion[]> = listOf(
+  transform(assertionSchema, ({ value }) => ({ ...value })),
   'one or more assertions',
 );
 
@@ -303,12 +314,12 @@ function assertionKind(
   { description, fields, allowsBareName = false }: KindDefinition,
 ): VariantKind<Assertion> {
   const isPlain = Object.keys(fields).length === 0;
-  const shape: Shape<unknown> = isPlain ? literal(true) : fieldsShape(`the "${kind}" map`, fields);
+  const shape: YamlSchema<unknown> = isPlain ? literal(true) : schemaForFieldMap(`the "${kind}" map`, fields);
   const toAssertion = (value: object): Assertion => ({ kind, ...value }) as Assertion;
   return {
     description,
     shape: transform(shape, (value) => toAssertion(value as object)),
-    ...((isPlain || allowsBareName) && { bareValue: toAssertion(defaultsOf(fields)) }),
+    ...((isPlain || allowsBareName) && { bareValue: toAssertion(defaultFieldValues(fields)) }),
   };
 }
 
@@ -323,21 +334,21 @@ const RESTARTING = ['from', 'nodes', 'memory'];
 const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
   sessions: {
     ...CHURN_KINDS.sessions,
-    shape: fieldsShape('the "sessions" map', CHURN_KINDS.sessions.fields),
+    shape: schemaForFieldMap('the "sessions" map', CHURN_KINDS.sessions.fields),
     with: RESTARTING,
   },
   crashes: {
     ...CHURN_KINDS.crashes,
-    shape: fieldsShape('the "crashes" map', CHURN_KINDS.crashes.fields),
+    shape: schemaForFieldMap('the "crashes" map', CHURN_KINDS.crashes.fields),
     with: RESTARTING,
   },
   joins: {
     ...CHURN_KINDS.joins,
-    shape: fieldsShape('the "joins" map', CHURN_KINDS.joins.fields),
+    shape: schemaForFieldMap('the "joins" map', CHURN_KINDS.joins.fields),
     with: ['from', 'nodes'],
   },
   trace: {
-    shape: transform(fileOf('a churn trace', parseChurnTrace), (entries) => {
+    shape: transform(referencedFile('a churn trace', parseChurnTrace), (entries) => {
       const names = entries.flatMap(({ action }) => ('nodes' in action ? action.nodes : []));
       return { entries, nodes: [...new Set(names)] };
     }),
@@ -347,8 +358,11 @@ const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
   },
 });
 
-export const churn: Shape<readonly Churn[]> = listOf(
-  transform(entry, ({ kind, value, common }) => ({ ...defaultsOf(CHURN_FIELDS), ...common, kind, ...value }) as Churn),
+export const churn: YamlSchema<readonly Churn[]> = listOf(
+  transform(
+    entry,
+    ({ kind, value, common }) => ({ ...defaultFieldValues(CHURN_FIELDS), ...common, kind, ...value }) as Churn,
+  ),
   'one or more churn entries',
 );
 
@@ -389,12 +403,12 @@ const movement = variant(
   {
     paths: { shape: listOf(path), description: 'Moves each node along an explicit path.' },
     positions: {
-      shape: fileOf('a position trace', parsePositionTrace),
+      shape: referencedFile('a position trace', parsePositionTrace),
       description:
         'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit.',
     },
     randomWaypoint: {
-      shape: fieldsShape('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
+      shape: schemaForFieldMap('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
       description:
         'Uses the random waypoint model, in which each node repeatedly picks a random destination, moves there and pauses.',
     },
@@ -402,12 +416,13 @@ const movement = variant(
 );
 
 /** Parses the `mobility` key, which specifies the movements of nodes and their radio range. */
-export const mobility: Shape<Mobility> = transform(
+export const mobility: YamlSchema<Mobility> = transform(
   record('a mobility configuration', {
     ...toYamlMapFields(MOBILITY_FIELDS),
     move: { shape: listOf(movement), description: 'Movements of the nodes.', required: true },
   }),
-  ({ move, ...given }) => ({ ...defaultsOf(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
+  ({ move, ...given }) =>
+    ({ ...defaultFieldValues(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
 );
 
 function toMovement(parsed: NonNullable<ReturnType<typeof movement.read>>): Movement {

@@ -3,11 +3,11 @@
 import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
 import { abbreviate, formatNode, invalidValueMessage, sourceText } from './scalars.js';
-import type { JsonSchema, ParseContext, Shape } from './shape.js';
+import type { JsonSchema, ParseContext, YamlSchema } from './shape.js';
 
 /** The definition of one key of a YAML map. */
 export interface Field<T> {
-  readonly shape: Shape<T>;
+  readonly shape: YamlSchema<T>;
   /** Description of the key for the JSON schema and the reference documentation. */
   readonly description: string;
   readonly required?: boolean;
@@ -17,7 +17,7 @@ export interface Field<T> {
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
 export type FieldValues<F extends Fields> = {
-  readonly [K in keyof F]: F[K] extends { shape: Shape<infer T> }
+  readonly [K in keyof F]: F[K] extends { shape: YamlSchema<infer T> }
     ? F[K] extends { required: true }
       ? T
       : T | undefined
@@ -25,7 +25,7 @@ export type FieldValues<F extends Fields> = {
 };
 
 /** Returns a schema for a map that allows only the given keys. */
-export function record<const F extends Fields>(title: string, fields: F): Shape<FieldValues<F>> {
+export function record<const F extends Fields>(title: string, fields: F): YamlSchema<FieldValues<F>> {
   const names = Object.keys(fields);
   const properties = Object.fromEntries(names.map((name) => [name, fieldSchema(fields[name] as Field<unknown>)]));
   const required = names.filter((name) => fields[name]?.required);
@@ -86,7 +86,10 @@ function fieldSchema({ shape: { schema }, description, bareValue }: Field<unknow
 }
 
 /** Returns a schema for a list of items. A single item can be written without the list syntax. */
-export function listOf<T>(item: Shape<T>, title = `a list in which each item is ${item.title}`): Shape<readonly T[]> {
+export function listOf<T>(
+  item: YamlSchema<T>,
+  title = `a list in which each item is ${item.title}`,
+): YamlSchema<readonly T[]> {
   return {
     title,
     schema: { anyOf: [{ type: 'array', items: item.schema }, item.schema] },
@@ -110,8 +113,8 @@ function toList<T>(value: T | undefined): readonly T[] | undefined {
 /** Returns a schema for a fixed-length list with one schema per position. */
 export function tuple<const T extends readonly unknown[]>(
   title: string,
-  ...items: { readonly [K in keyof T]: Shape<T[K]> }
-): Shape<T> {
+  ...items: { readonly [K in keyof T]: YamlSchema<T[K]> }
+): YamlSchema<T> {
   const schemas = items.map(({ schema }) => schema);
   const each = new Set(schemas).size === 1 ? { items: schemas[0] } : { prefixItems: schemas };
   return {
@@ -120,14 +123,14 @@ export function tuple<const T extends readonly unknown[]>(
     read(node, context) {
       if (!isSeq(node) || node.items.length !== items.length)
         return context.addProblem(node, `invalid value: must be ${title}`);
-      const values = itemsOf(node, context).map((each, at) => (items[at] as Shape<unknown>).read(each, context));
+      const values = itemsOf(node, context).map((each, at) => (items[at] as YamlSchema<unknown>).read(each, context));
       return values.includes(undefined) ? undefined : (values as unknown as T);
     },
   };
 }
 
 /** Returns a schema that parses maps with `long` and all other values with `short`. */
-export function withShorthand<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
+export function withShorthand<T>(short: YamlSchema<T>, long: YamlSchema<T>): YamlSchema<T> {
   return {
     title: `${short.title}, or ${long.title}`,
     schema: { anyOf: [short.schema, long.schema] },
@@ -139,7 +142,10 @@ export function withShorthand<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
  * Adds validation to a schema. `problemOf` receives the parsed value and its display text, and returns an error message
  * if the value is invalid.
  */
-export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: string) => string | undefined): Shape<T> {
+export function checked<T>(
+  shape: YamlSchema<T>,
+  problemOf: (value: T, written: string) => string | undefined,
+): YamlSchema<T> {
   return {
     ...shape,
     read(node, context) {
@@ -151,7 +157,7 @@ export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: strin
 }
 
 /** Returns a schema that applies `convert` to the values that another schema parses. */
-export function transform<T, U>(shape: Shape<T>, convert: (value: T) => U): Shape<U> {
+export function transform<T, U>(shape: YamlSchema<T>, convert: (value: T) => U): YamlSchema<U> {
   return {
     title: shape.title,
     schema: shape.schema,

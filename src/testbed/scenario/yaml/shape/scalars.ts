@@ -3,11 +3,11 @@
 import type { Node, Scalar } from 'yaml';
 import { escapeInvisibleCharacters } from '../../../../core/protocol/names.js';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
-import type { AddNote, WallClock } from '../../text-rows.js';
-import type { JsonSchema, ParseContext, Shape } from './shape.js';
+import type { AddNote, TraceTimeOrigin } from '../../text-rows.js';
+import type { JsonSchema, ParseContext, YamlSchema } from './shape.js';
 
 /** A schema for scalar values, which can also parse values that do not come from a YAML document. */
-export interface ScalarShape<T> extends Shape<T> {
+export interface ScalarSchema<T> extends YamlSchema<T> {
   /** Parses a raw value, or returns undefined if the value is invalid. */
   parse(value: unknown): T | undefined;
 }
@@ -18,7 +18,7 @@ export function scalar<T>(
   schema: JsonSchema,
   parse: (value: unknown) => T | undefined,
   valueOf: (node: Scalar) => unknown = ({ value }) => value,
-): ScalarShape<T> {
+): ScalarSchema<T> {
   return {
     title,
     schema,
@@ -38,7 +38,7 @@ export function quantity<T>(
   title: string,
   schema: JsonSchema,
   parse: (value: unknown) => T | undefined,
-): ScalarShape<T> {
+): ScalarSchema<T> {
   return scalar(title, schema, (value) => parse(typeof value === 'string' ? toPlain(value) : value));
 }
 
@@ -50,7 +50,7 @@ function toPlain(text: string): string {
 }
 
 /** Parses a plain string, for example a flag value, with a scalar schema. Returns undefined if the value is invalid. */
-export function parseText<T>(shape: ScalarShape<T>, text: string): T | undefined {
+export function parseText<T>(shape: ScalarSchema<T>, text: string): T | undefined {
   return shape.parse(text === '' || Number.isNaN(Number(text)) ? text : Number(text));
 }
 
@@ -92,7 +92,7 @@ export function abbreviate(text: string): string {
   return text.length > 40 ? `${text.slice(0, 40)}…` : text;
 }
 
-export const text: Shape<string> = scalar(
+export const text: YamlSchema<string> = scalar(
   'a string',
   { type: ['string', 'number'] },
   (value) => (typeof value === 'string' ? value : undefined),
@@ -104,7 +104,10 @@ export const text: Shape<string> = scalar(
  * Returns a schema that reads a file path, loads the file and parses it with `parse`. `title` describes the file in
  * error messages.
  */
-export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote, clock: WallClock) => T): Shape<T> {
+export function referencedFile<T>(
+  title: string,
+  parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin) => T,
+): YamlSchema<T> {
   return {
     title: `the path to ${title}, relative to this file`,
     schema: text.schema,
@@ -116,18 +119,18 @@ export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote,
 }
 
 /** Returns a schema that accepts only the given value. */
-export function literal<const T extends string | boolean>(value: T): Shape<T> {
+export function literal<const T extends string | boolean>(value: T): YamlSchema<T> {
   return scalar(`${value} or omitted`, { const: value }, (given) => (given === value ? value : undefined));
 }
 
-export function integer(min: number, max: number): Shape<number> {
+export function integer(min: number, max: number): YamlSchema<number> {
   const title = `an integer between ${min} and ${max}`;
   return scalar(title, { type: 'integer', minimum: min, maximum: max }, (value) =>
     Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max ? (value as number) : undefined,
   );
 }
 
-export function number(min: number, max: number): ScalarShape<number> {
+export function number(min: number, max: number): ScalarSchema<number> {
   const title =
     max === Number.POSITIVE_INFINITY
       ? `a number greater than or equal to ${min}`
@@ -141,7 +144,7 @@ export function number(min: number, max: number): ScalarShape<number> {
   );
 }
 
-export function choice<const T extends string>(...values: readonly T[]): Shape<T> {
+export function choice<const T extends string>(...values: readonly T[]): YamlSchema<T> {
   const list = values.length === 1 ? values[0] : `${values.slice(0, -1).join(', ')} or ${values.at(-1)}`;
   const shape = scalar(list as string, { enum: values }, (value) => values.find((each) => each === value));
   return {
@@ -155,6 +158,6 @@ export function choice<const T extends string>(...values: readonly T[]): Shape<T
   };
 }
 
-export const bool: Shape<boolean> = scalar('true or false', { type: 'boolean' }, (value) =>
+export const bool: YamlSchema<boolean> = scalar('true or false', { type: 'boolean' }, (value) =>
   typeof value === 'boolean' ? value : undefined,
 );

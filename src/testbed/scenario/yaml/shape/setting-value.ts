@@ -1,13 +1,13 @@
 import { invalidSetting } from '../../../../core/protocol/errors.js';
 import { SETTING_DEFINITIONS, type SettingDefinition, type SettingName } from '../../../../core/protocol/settings.js';
-import { number, parseText, type ScalarShape, scalar } from './scalars.js';
+import { number, parseText, type ScalarSchema, scalar } from './scalars.js';
 import type { JsonSchema } from './shape.js';
 import { bytes, duration, fraction } from './units.js';
 
 /**
  * Returns the schema for a setting's value: a bare number or, for durations, sizes and fractions, a number with a unit.
  */
-export function settingValue(name: SettingName): ScalarShape<number> {
+export function settingValue(name: SettingName): ScalarSchema<number> {
   const { unit, min, max }: SettingDefinition = SETTING_DEFINITIONS[name];
   if (unit === 'ms')
     return numberOr(duration, min, max, `a duration between ${min} and ${max} ms, for example 1500 or 1.5 s`);
@@ -19,7 +19,7 @@ export function settingValue(name: SettingName): ScalarShape<number> {
 }
 
 /** Returns a schema for a bounded number that can also be written as a string that `withUnit` parses. */
-function numberOr(withUnit: ScalarShape<number>, min: number, max: number, title: string): ScalarShape<number> {
+function numberOr(withUnit: ScalarSchema<number>, min: number, max: number, title: string): ScalarSchema<number> {
   const texts = (withUnit.schema['anyOf'] as readonly JsonSchema[]).filter(({ type }) => type === 'string');
   const bare = number(min, max);
   return scalar(title, { anyOf: [bare.schema, ...texts] }, (value) =>

@@ -1,6 +1,6 @@
 // The core of a small schema library for YAML files.
 //
-// A schema (the `Shape` type) parses one kind of value and also describes that value as a JSON Schema, so the parser
+// A `YamlSchema` parses one kind of value and also describes that value as a JSON Schema, so the parser
 // and the published JSON Schema share one definition. Schemas do not throw on invalid input. They add a problem with a
 // line and column to the `ParseContext` and return undefined, so that all problems in a file can be reported together.
 
@@ -16,13 +16,13 @@ import {
   visit,
 } from 'yaml';
 import { invalidRequest } from '../../../../core/protocol/errors.js';
-import type { AddNote, WallClock } from '../../text-rows.js';
+import type { AddNote, TraceTimeOrigin } from '../../text-rows.js';
 
 /** A JSON Schema (draft 2020-12). */
 export type JsonSchema = { readonly [keyword: string]: unknown };
 
 /** A schema for one kind of value in a YAML file. It provides a parser and the equivalent JSON Schema. */
-export interface Shape<T> {
+export interface YamlSchema<T> {
   /** Noun phrase that follows "must be" in error messages, for example `a node name`. */
   readonly title: string;
   readonly schema: JsonSchema;
@@ -57,7 +57,7 @@ export class ParseContext {
   readonly notes: string[] = [];
   /** The referenced files, in the order in which they were loaded. */
   readonly includedFiles: TextFile[] = [];
-  private readonly clock: WallClock = {};
+  private readonly clock: TraceTimeOrigin = {};
   private readonly sources = new WeakMap<object, Node>();
   private targets: ReadonlyMap<Alias, Node> | undefined;
   private values = 0;
@@ -82,7 +82,7 @@ export class ParseContext {
   include<T>(
     path: string,
     where: Node,
-    parse: (text: string, addNote: AddNote, clock: WallClock) => T,
+    parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin) => T,
     ifMissing?: T,
   ): T | undefined {
     try {

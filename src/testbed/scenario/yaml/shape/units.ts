@@ -9,13 +9,13 @@ import {
   SIZE_UNITS,
 } from '../../../../core/units.js';
 import { roundToMicroseconds } from '../../links/link-rule.js';
-import { quantity, type ScalarShape } from './scalars.js';
+import { quantity, type ScalarSchema } from './scalars.js';
 import type { JsonSchema } from './shape.js';
 
 type Range = { readonly min: number; readonly max: number };
 
 /** Returns a schema for a duration in milliseconds, rounded with `round`. Zero needs no unit. */
-function durationIn(round: (exact: number) => number): ScalarShape<number> {
+function durationIn(round: (exact: number) => number): ScalarSchema<number> {
   return quantity(
     `a duration with a unit (${DURATION_UNITS.names}), for example 20 ms or 1.5 s`,
     { anyOf: [{ type: 'string', pattern: quantityPattern(DURATION_UNITS) }, { const: 0 }] },
@@ -28,7 +28,7 @@ function durationIn(round: (exact: number) => number): ScalarShape<number> {
 }
 
 /** Returns a schema for an ascending range of durations. A single duration is used for both ends. */
-function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
+function rangeIn(round: (exact: number) => number): ScalarSchema<Range> {
   const one = durationIn(round);
   return quantity(
     `a duration or an ascending range with a unit (${DURATION_UNITS.names}), for example 20 ms or 20-50 ms`,
@@ -54,7 +54,7 @@ export function roundToMilliseconds(exact: number): number {
 }
 
 /** Parses a fraction from 0 to 1, written as a number or a percentage. */
-export const fraction: ScalarShape<number> = quantity(
+export const fraction: ScalarSchema<number> = quantity(
   'a fraction between 0 and 1, for example 0.2 or 20%',
   {
     anyOf: [
@@ -81,7 +81,7 @@ export function numberRange(
   schema: JsonSchema,
   digits: string,
   isValid: (value: number) => boolean,
-): ScalarShape<Range> {
+): ScalarSchema<Range> {
   const pattern = `^${digits} ?- ?${digits}$`;
   return quantity(title, { anyOf: [schema, { type: 'string', pattern }] }, (value) => {
     const isRange = typeof value === 'string' && new RegExp(pattern).test(value);
@@ -95,7 +95,7 @@ function isByteCount(value: unknown): value is number {
 }
 
 /** A positive size, rounded to whole bytes. A bare number is a number of bytes. */
-export const bytes: ScalarShape<number> = quantity(
+export const bytes: ScalarSchema<number> = quantity(
   `a positive size in bytes or with a unit (${SIZE_UNITS.names}), for example 65536, 1 MB or 1.5 GiB`,
   {
     anyOf: [
@@ -112,7 +112,7 @@ export const bytes: ScalarShape<number> = quantity(
 const BARE_RANGE = String.raw`^\d+ ?- ?\d+$`;
 
 /** An ascending, inclusive range of sizes. A single size is used for both ends. */
-export const byteRange: ScalarShape<Range> = quantity(
+export const byteRange: ScalarSchema<Range> = quantity(
   `a size or an ascending range of sizes, given in bytes or with a unit (${SIZE_UNITS.names}), for example 40, 20-100 or 1-2 kB`,
   {
     anyOf: [

@@ -3,7 +3,7 @@
 import { isMap, isScalar, type Node, type Pair, YAMLMap } from 'yaml';
 import { type Field, type FieldValues, keyOf, record, unknownKeyMessage } from './compounds.js';
 import { invalidValueMessage } from './scalars.js';
-import type { JsonSchema, ParseContext, Shape } from './shape.js';
+import type { JsonSchema, ParseContext, YamlSchema } from './shape.js';
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
 
@@ -16,7 +16,7 @@ export interface VariantKind<T> extends Field<T> {
 type VariantValue<C extends Fields, K extends Readonly<Record<string, VariantKind<unknown>>>> = {
   readonly [N in keyof K]: {
     readonly kind: N;
-    readonly value: K[N] extends { shape: Shape<infer T> } ? T : never;
+    readonly value: K[N] extends { shape: YamlSchema<infer T> } ? T : never;
     readonly common: FieldValues<C>;
   };
 }[keyof K];
@@ -32,8 +32,8 @@ export function variant<const C extends Fields, const K extends Kinds>(
   title: string,
   common: C,
   kinds: K,
-): Shape<VariantValue<C, K>> {
-  return new VariantShape(title, common, kinds) as unknown as Shape<VariantValue<C, K>>;
+): YamlSchema<VariantValue<C, K>> {
+  return new VariantSchema(title, common, kinds) as unknown as YamlSchema<VariantValue<C, K>>;
 }
 
 /** Builds the alternatives of a tagged union by applying `toKind` to each definition. */
@@ -45,13 +45,13 @@ export function variantKinds<K extends string, D, T>(
   return Object.fromEntries(kinds) as Readonly<Record<K, VariantKind<T>>>;
 }
 
-class VariantShape implements Shape<object> {
+class VariantSchema implements YamlSchema<object> {
   readonly schema: JsonSchema;
   /**
    * Schema of the whole YAML map for each alternative, including the shared keys that the alternative allows. The entry
    * for `undefined` has only the shared keys.
    */
-  private readonly maps: ReadonlyMap<string | undefined, Shape<object>>;
+  private readonly maps: ReadonlyMap<string | undefined, YamlSchema<object>>;
   private readonly allowsBareName: boolean;
 
   constructor(
@@ -61,7 +61,7 @@ class VariantShape implements Shape<object> {
   ) {
     const names = Object.keys(kinds);
     const maps = names.map((name) => [name, record(title, this.fieldsOf(name))] as const);
-    this.maps = new Map<string | undefined, Shape<object>>([...maps, [undefined, record(title, common)]]);
+    this.maps = new Map<string | undefined, YamlSchema<object>>([...maps, [undefined, record(title, common)]]);
     this.allowsBareName = !Object.values(common).some(({ required }) => required === true);
     const bareNames = this.allowsBareName ? names.filter((name) => kinds[name]?.bareValue !== undefined) : [];
     this.schema = {

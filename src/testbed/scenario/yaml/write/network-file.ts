@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { Random } from '../../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../churn/churn.js';
 import { DISK_FIELDS, type DiskBehavior } from '../../disk-behavior.js';
-import { defaultEngineFor, LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
+import { defaultEngineFor, PROGRAM_LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
 import type { NodeOverride, Scenario } from '../../scenario.js';
 import type { ScenarioNode } from '../../scenario-node.js';
 import type { TimelineEntry } from '../../timeline/timeline-entry.js';
@@ -181,7 +181,7 @@ function writeProgram({ nodes, program }: ProgramAssignment): object {
     client,
     readyPattern,
     deliveryPattern,
-    limits: writeFields(LIMIT_FIELDS, program.limits),
+    limits: writeFields(PROGRAM_LIMIT_FIELDS, program.limits),
   };
 }
 
