@@ -253,7 +253,7 @@ test.concurrent('the documented Vitest examples pass, and a failing test prints 
   expect([results.length, others]).toEqual([documented.length + 2, []]);
   expect(failed?.failureMessages).toEqual([expect.stringContaining('expected false to be true')]);
   const [failureMessage] = failed?.failureMessages ?? [];
-  expect(failureMessage).toMatch(/last output of alice:\n.* node started .*\n {2}CLIENT MESSAGE hello\n/);
+  expect(failureMessage).toContain('last output of alice:\n  CLIENT MESSAGE hello\n');
   expect(failureMessage).toContain('cannot collect diagnostics: ');
   expect(failureMessage).toContain(
     'n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)',

@@ -80,7 +80,7 @@ describe('docs/reference/api.md', requires('curl'), () => {
     const { stdout, status } = await run(script);
     expect([status, stdout]).toEqual([0, expect.stringContaining('"subscribed"')]);
     expect(stdout.match(/"text":"hello"/g)).toHaveLength(2);
-    expect(readFileSync(join(directory, 'copy.txt'), 'utf8')).toBe('what I know\n');
+    expect(readFileSync(join(directory, 'copy.txt'), 'utf8')).toBe('meeting notes\n');
   });
 
   test('the curl examples in docs/reference/api.md partition and heal a network', async () => {
