@@ -7,8 +7,9 @@
 // and 30 steps. At least 90% of these networks must shrink to five nodes and five steps within a minute, and the result
 // must replay with the same digest.
 //
-// The second form injects bugs into stdio nodes written in Go, Python and JavaScript. Of the first 30 bugs that cause a
-// failure, 27 must shrink to three nodes, two steps and a counterexample of five datagrams.
+// The second form injects bugs into stdio nodes written in Go, Python and JavaScript, and stops after 30 bugs have
+// caused a failure. At least 27 of these failures must shrink within a minute to at most three nodes and two steps,
+// with a counterexample of at most five datagrams.
 //
 // The optional arguments select bugs by name or by file. For the selected bugs, the script also prints the minimal
 // network files and, for JavaScript nodes, writes sequence diagrams to docs/media.

@@ -115,7 +115,10 @@ interface NameRange {
  */
 export class Reconciliation {
   private readonly fingerprinter: VectorFingerprinter;
-  /** Number of bytes that replies to each peer's fingerprints have cost in the current anti-entropy period. */
+  /**
+   * Bytes that each peer has used of its reply budget in the current anti-entropy period. A peer is charged for the
+   * replies to its fingerprints, plus `MIN_COST_BYTES` for each comparison.
+   */
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 

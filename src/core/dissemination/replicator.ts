@@ -231,8 +231,9 @@ export abstract class Replicator implements SessionStrategy {
   /** Requests the rumors that the peer has and this node is missing, unless `policy` handles them. */
   private handleAhead(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     if (policy?.onAhead(comparison.ahead, session.peer)) return;
-    // A peer that supports bundles sends partial Statuses as acknowledgments, which may never reveal this gap again.
-    // Request the rumors from such a peer now.
+    // Normally, this node first sends the rumors that the peer is missing, and requests its own missing rumors when a
+    // later Status lists them again. A peer that supports bundles acknowledges with partial Statuses, which may omit
+    // those origins, so the request to such a peer cannot wait.
     const isDone = session.behind.length === 0 || session.state === 'catch-up';
     if (isDone || this.parts.peers.hasCapability(session.peer, Capability.bundles))
       this.requestMissing(session, comparison);

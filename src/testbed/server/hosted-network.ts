@@ -343,7 +343,10 @@ export type TimelineCommand = NonNullable<TimelineEntry['action']>;
 interface RecordedCommand {
   /** Time of the command, in milliseconds of network time. */
   readonly at: number;
-  /** Number of simulator rounds that had already run at that time (see `Time.rounds`). */
+  /**
+   * Number of times that the simulator had processed events at time `at` before the command arrived (see
+   * `Time.rounds`). A replay uses this count to order the command among the events that have the same time.
+   */
   readonly rounds: number;
   readonly command: TimelineCommand;
 }

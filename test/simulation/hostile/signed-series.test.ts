@@ -67,7 +67,7 @@ test('a node reports equivocation if an origin signs both a route rumor and a me
   expect([dropsOf(node), node.node.signing?.forkedOrigins]).toEqual([['forked'], ['Ann']]);
 });
 
-test('a node reports no equivocation if a restarted origin recovers an old message with the same ID as its new route rumor', () => {
+test('an origin that restarts and reuses the ID of a lost message for a route rumor is not reported for equivocation', () => {
   const [x, y, z] = publishRumors(open('Ann'), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
   const ann = open('Ann', 2).receive(a, x, y).clear();
   ann.run((node) => node.issueRoute());

@@ -189,7 +189,7 @@ test('the end of a scheduled fault does not heal a later fault that reuses its I
   await expectReplayMatches(networks);
 });
 
-test('Advance does not go past the requested time if a scheduled message has to wait for its node', async () => {
+test('Advance stops at the requested time even if the workload publishes at time 0, before the nodes are ready', async () => {
   const { networks } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') },

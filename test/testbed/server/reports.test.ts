@@ -14,7 +14,10 @@ import { ROOT } from '../../architecture/sources.js';
 import { countSeries, type ParsedMetric, readExposition, valueOf } from '../../support/exposition.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-/** Asserts that each arrival is one hop after its sender's arrival, and is no earlier than its lower bound. */
+/**
+ * Asserts that the arrivals of a rumor form a tree rooted at `source`. Each node's hop count must be one more than its
+ * sender's, and no node may receive the rumor before its sender did or before `earliestTime`.
+ */
 function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   const byName = new Map(arrivals.map((arrival) => [arrival.node, arrival]));
   const first = byName.get(source) as RumorArrival;

@@ -49,7 +49,10 @@ class GraphPeers implements PeerList {
 
 /** A view of a peer list that hides some entries. */
 class FilteredPeers implements PeerList {
-  /** @param missing Positions of the hidden entries in `all`, in ascending order. */
+  /**
+   * @param all The underlying peer list, which is neither copied nor modified.
+   * @param missing The indexes in `all` of the peers to leave out of this view, in ascending order.
+   */
   constructor(
     private readonly all: PeerList,
     private readonly missing: readonly number[],

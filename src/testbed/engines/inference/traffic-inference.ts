@@ -228,7 +228,10 @@ export class TrafficDecoder implements DatagramObserver {
     return () => void (this.observers = this.observers.filter((one) => one !== observer));
   }
 
-  /** Returns whether the node has sent a Status in the reference dialect. */
+  /**
+   * Returns whether the node is known to use the `reference` packet encoding (see `Dialect`). A node is recognized once
+   * it sends a Status with the `route` field, which the course's encoding does not have.
+   */
   isReference(node: number | undefined): boolean {
     return node !== undefined && this.references.has(node);
   }

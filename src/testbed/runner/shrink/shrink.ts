@@ -505,7 +505,8 @@ function toLinkList(links: Links, names: readonly string[]): [string, string][] 
   const waiting = [...listed.keys()].toReversed();
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
     const other = nextOf(node);
-    // Skip this link for now if the other node has earlier links that are not listed yet. It is revisited after them.
+    // A link can be listed only when each of its two nodes is the other's next unlisted neighbor. If `other` has
+    // earlier neighbors left, skip the link. The link is retried after the links to those neighbors are listed.
     if (other === undefined || nextOf(other) !== node) continue;
     list.push([names[node] as string, names[other] as string]);
     for (const end of [node, other]) listed[end]!++;
