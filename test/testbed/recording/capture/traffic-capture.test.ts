@@ -37,7 +37,7 @@ test('encodePcapFrame produces a raw IP frame that the capture reader decodes to
   );
   expect(frame?.linkType).toBe(101);
   expect(frame?.time).toBeCloseTo(1_700_000_000.123_456, 5);
-  expect(frame?.datagram).toMatchObject({ from: '127.0.0.1:5001', to: '10.1.2.255:65535', isWhole: true, payload });
+  expect(frame?.datagram).toMatchObject({ from: '127.0.0.1:5001', to: '10.1.2.255:65535', isComplete: true, payload });
   expect(hasValidChecksum(frame?.bytes as DataView)).toBe(true);
 });
 
