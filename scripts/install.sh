@@ -32,7 +32,11 @@ install_python() {
   venv=${VIRTUAL_ENV:-.venv}
   if [ ! -x "$venv/bin/python" ]; then
     require python3 'Python 3.10 or later'
-    python3 -m venv "$venv"
+    # A failed attempt can leave an interpreter without pip, which the next attempt would accept.
+    python3 -m venv "$venv" || {
+      rm -f "$venv/bin/python"
+      fail "cannot create $venv; on Debian and Ubuntu, install python3-venv"
+    }
   fi
   build_program
   # Environments that uv creates do not contain pip.
@@ -66,11 +70,14 @@ install_typescript() {
   tarball=$(npm pack --loglevel=error "$ROOT")
   npm install --no-audit --no-fund "./$(echo "$tarball" | tail -n 1)"
   echo "Installed the TypeScript client. Import it from 'peerster/testing' or 'peerster/client'."
+  echo "Keep the .tgz file in this directory, because package.json depends on it."
 }
 
 case "$*" in
   python | go | typescript)
-    [ "$(pwd -P)" != "$(cd "$ROOT" && pwd -P)" ] || fail "run this command in your own project's directory, not in the clone"
+    case "$(pwd -P)/" in
+      "$(cd "$ROOT" && pwd -P)"/*) fail "run this command in your own project's directory, not in the clone" ;;
+    esac
     "install_$1"
     ;;
   -h | --help) echo "$USAGE" ;;
