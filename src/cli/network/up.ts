@@ -579,7 +579,7 @@ export function formatCommandHints(
     `   buf curl --protocol grpc --http2-prior-knowledge \\`,
     `     -d '{"text":"hello"}'${header} \\`,
     `     http://${address}/${method}`,
-    ` Network API for all nodes: ${networkAddress} (see docs/guides/control-networks.md)`,
+    ` Network API: ${networkAddress} (see docs/guides/control-networks.md)`,
     ...formatPorts(nodes.flatMap(({ name, uiAddress }) => (uiAddress === undefined ? [] : { name, uiAddress }))),
   ];
 }

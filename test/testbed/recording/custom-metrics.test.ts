@@ -66,5 +66,7 @@ test('recording more than 32 distinct metric names throws an error', () => {
   const { measures } = createCollector();
   for (let at = 0; at < 32; at++) measures.record('n1', `x${at}`, 0);
   measures.record('n2', 'x31', 1);
-  expect(() => measures.record('n1', 'x32', 0)).toThrow('cannot record metric "x32": invalid name or more than 32 metrics');
+  expect(() => measures.record('n1', 'x32', 0)).toThrow(
+    'cannot record metric "x32": invalid name or more than 32 metrics',
+  );
 });
