@@ -173,7 +173,7 @@ test('the run fails if the test runner fails during a retry, even if the retried
   expect(runScript(script, {}).lines.at(-1)).toBe('1 passed, 1 failed');
 });
 
-test('test files that may be retried do not use fast-check, which would pick a new seed for the retry', () => {
+test('files that may be retried do not use fast-check, which would pick a new seed for the retry', () => {
   const { stdout } = spawnSync('grep', ['-rl', '--include=*.test.ts', "^import .* from 'fast-check'", 'test'], {
     cwd: ROOT,
     encoding: 'utf8',

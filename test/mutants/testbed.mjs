@@ -204,7 +204,7 @@ export const TESTBED = [
     'delete-does-not-abort-pending-network',
     'server/network-registry.ts',
     'pendingNetwork.abortController.abort(',
-    'void (',
+    'Boolean(',
   ],
   [
     'file-seed-overrides-request-seed',
