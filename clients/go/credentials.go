@@ -195,7 +195,7 @@ func dial(address string, options []grpc.DialOption) (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	defaults := []grpc.DialOption{
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: time.Second}),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: connectTimeout}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
 		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
 		grpc.WithChainUnaryInterceptor(explainDeadline),
@@ -215,3 +215,7 @@ func withTarget(ctx context.Context, node, network string) context.Context {
 	}
 	return ctx
 }
+
+// connectTimeout limits one connection attempt, including the TLS and HTTP/2 handshakes. The value is gRPC's default. A
+// shorter timeout makes calls fail while the server is busy or far away.
+const connectTimeout = 20 * time.Second
