@@ -1,11 +1,13 @@
 // A minimal certificate authority (CA) for mutual TLS. Creates the missing files of a certificate directory, renews the
 // server certificate before it expires, and issues client certificates.
+
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { hostname, networkInterfaces } from 'node:os';
+import { hostname } from 'node:os';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles } from '../../node/storage/partial-files.js';
+import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { AccessScope } from '../access/scope.js';
 import { type CertificateDirectory, type CertificateFile, getSubjectField } from './certificate-directory.js';
 import type { CertificateAuthority } from './sign-certificate.js';
@@ -155,7 +157,7 @@ const MAX_HOSTS = 50;
 
 /** Returns this machine's names and IP addresses, which browsers and other tools expect in the certificate. */
 export function listLocalHosts(): string[] {
-  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  const addresses = Object.values(listInterfaces()).flatMap((each) => each ?? []);
   // Skip link-local addresses.
   const ips = addresses.filter(({ scopeid = 0 }) => scopeid === 0).map(({ address }) => address);
   return [...new Set([SERVER_NAME, 'localhost', hostname().toLowerCase(), '127.0.0.1', '::1', ...ips])];

@@ -1,7 +1,8 @@
 // The flags of `peerster node` and their conversion to `NodeArguments`. The flags use Go syntax for compatibility with
 // the programs of the EPFL course (CS-438).
+
 import { createHash, randomBytes } from 'node:crypto';
-import { hostname, networkInterfaces } from 'node:os';
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, parseOrigins } from '../../api/server/bind.js';
@@ -11,6 +12,7 @@ import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../cor
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
+import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
@@ -373,7 +375,7 @@ function parseUi(values: FlagValues): NodeArguments['ui'] {
 function defaultName(gossipAddress: string): string {
   const port = gossipAddress.slice(gossipAddress.lastIndexOf(':') + 1);
   if (port === '0') return `node-${randomBytes(3).toString('hex')}`;
-  const interfaces = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  const interfaces = Object.values(listInterfaces()).flatMap((each) => each ?? []);
   const external = interfaces.find(({ internal }) => !internal);
   const hash = createHash('sha256').update(`${hostname()} ${external?.mac} ${gossipAddress}`).digest('hex');
   return `node-${port}-${hash.slice(0, 6)}`;

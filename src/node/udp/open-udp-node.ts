@@ -27,7 +27,7 @@ import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
-import { type Address, parseAddress, parsePeerList } from './addresses/address.js';
+import { type Address, isUnspecified, parseAddress, parsePeerList } from './addresses/address.js';
 import { AddressBook, type UdpPeer } from './addresses/address-book.js';
 import {
   OwnAddresses,
@@ -36,6 +36,7 @@ import {
   resolveBindAddress,
   tryResolveHost,
 } from './addresses/hosts.js';
+import { listInterfaces } from './addresses/interfaces.js';
 import { SYSTEM_CLOCK } from './system-clock.js';
 import { UdpNode } from './udp-node.js';
 import { type DatagramTransport, UdpSocket } from './udp-socket.js';
@@ -176,6 +177,15 @@ export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
 async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<UdpNode> {
   const { directories, report } = options;
   const advertised = await resolveAdvertisedAddress(socket.address, options.advertised);
+  if (
+    options.advertised === undefined &&
+    isUnspecified(socket.address.host) &&
+    Object.keys(listInterfaces()).length === 0
+  )
+    report(
+      'warn',
+      `cannot list the network interfaces, so the node advertises ${formatAddress(advertised)}; set -advertise to the address at which other machines reach this node`,
+    );
   const storedPeers = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());

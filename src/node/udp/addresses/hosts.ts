@@ -4,12 +4,12 @@
 // address changes, for example after a container restart. `OwnAddresses` prevents a node from adding itself as a peer.
 
 import { lookup } from 'node:dns/promises';
-import { networkInterfaces } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { DiagnosticReporter } from '../../logging/logger.js';
 import { type Address, canonicalHost, invalidAddress, isUnspecified, parseAddress } from './address.js';
 import type { UdpPeer } from './address-book.js';
+import { listInterfaces } from './interfaces.js';
 
 /**
  * Timeout for a DNS lookup at startup. Slow lookups are retried later, so that a node can start while its DNS server is
@@ -220,7 +220,7 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
  */
 export function routableHost(family: 4 | 6): string {
   const wanted = family === 4 ? 'IPv4' : 'IPv6';
-  for (const list of Object.values(networkInterfaces())) {
+  for (const list of Object.values(listInterfaces())) {
     const routable = list?.find(
       (entry) => !entry.internal && entry.family === wanted && !entry.address.startsWith('fe80:'),
     );
@@ -231,7 +231,7 @@ export function routableHost(family: 4 | 6): string {
 
 function localHosts(): ReadonlySet<string> {
   const hosts = new Set<string>();
-  for (const [name, list] of Object.entries(networkInterfaces())) {
+  for (const [name, list] of Object.entries(listInterfaces())) {
     for (const { address } of list ?? []) hosts.add(address.startsWith('fe80:') ? `${address}%${name}` : address);
   }
   return hosts;
