@@ -228,6 +228,10 @@ export class Node {
       case 'searchRequest':
       case 'searchReply':
         return this.services.receive(packet, from);
+      case 'routeRequest':
+      case 'routeReply':
+      case 'routeAck':
+        return;
     }
   }
 
@@ -591,7 +595,9 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
     const { extensions, signatures } = options.settings;
     this.vector = new LocalVersionVector(
       this.rumors,
-      extensions === 0 ? 0 : Capability.bundles | capabilities | (signatures * Capability.signatures),
+      extensions === 0
+        ? 0
+        : Capability.bundles | Capability.routes | capabilities | (signatures * Capability.signatures),
     );
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
   }
@@ -613,7 +619,8 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
     this.rumors.restore(restored, log);
   }
 
-  send(packet: Packet, to: Peer): boolean {
+  send(outgoing: Packet, to: Peer): boolean {
+    const packet = outgoing.kind === 'status' ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) (this.gate ?? this.host).send(packet, to);
     return isAllowed;

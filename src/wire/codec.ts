@@ -29,6 +29,9 @@ import {
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
   PRIVATE_MESSAGE_FORMATS,
+  ROUTE_ACK_FORMAT,
+  ROUTE_REPLY_FORMAT,
+  ROUTE_REQUEST_FORMAT,
   SEARCH_REPLY_FORMAT,
   SEARCH_REQUEST_FORMAT,
   SIMPLE_MESSAGE_FORMAT,
@@ -60,18 +63,19 @@ export const PACKET_FIELD_NUMBERS = {
   bundle: 16,
   tree: 17,
   strategyMessage: 20,
+  routeRequest: 22,
+  routeReply: 23,
+  routeAck: 24,
 } as const satisfies Record<(Packet | Bundle)['kind'], number>;
 
 /** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
 const GREETED_TAG = 0xaa;
 
 /** Bit mask of the known GossipPacket fields. Bit n is set if field n exists. */
-const FIELDS =
-  0b1_1111_1110 |
-  (1 << PACKET_FIELD_NUMBERS.bundle) |
-  (1 << PACKET_FIELD_NUMBERS.tree) |
-  (1 << PACKET_FIELD_NUMBERS.strategyMessage) |
-  (1 << (GREETED_TAG >>> 3));
+const FIELDS = Object.values(PACKET_FIELD_NUMBERS).reduce(
+  (mask, field) => mask | (1 << field),
+  1 << (GREETED_TAG >>> 3),
+);
 
 const reader = new ProtobufReader();
 
@@ -150,6 +154,12 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
       return readTreeStatus(reader);
     case PACKET_FIELD_NUMBERS.strategyMessage:
       return STRATEGY_MESSAGE_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.routeRequest:
+      return ROUTE_REQUEST_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.routeReply:
+      return ROUTE_REPLY_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.routeAck:
+      return ROUTE_ACK_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.simple:
       return SIMPLE_MESSAGE_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.private:
@@ -202,6 +212,12 @@ function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array
       return writeTreeStatus(packet, target, offset);
     case 'strategyMessage':
       return STRATEGY_MESSAGE_FORMAT.write(packet, target, offset);
+    case 'routeRequest':
+      return ROUTE_REQUEST_FORMAT.write(packet, target, offset);
+    case 'routeReply':
+      return ROUTE_REPLY_FORMAT.write(packet, target, offset);
+    case 'routeAck':
+      return ROUTE_ACK_FORMAT.write(packet, target, offset);
     case 'simple':
       return SIMPLE_MESSAGE_FORMAT.write(packet, target, offset);
     case 'private':

@@ -35,6 +35,9 @@ export const GOSSIP_SCHEMA = {
     17: ['tree', 'TreeStatus'],
     20: ['strategy_message', 'StrategyMessage'],
     21: ['greeted_strategy_message', 'StrategyMessage'],
+    22: ['route_request', 'RouteRequest'],
+    23: ['route_reply', 'RouteReply'],
+    24: ['route_ack', 'RouteAck'],
   },
   SimpleMessage: { 1: ['original_name', 'text'], 2: ['relay_peer_addr', 'text'], 3: ['contents', 'text'] },
   RumorMessage: {
@@ -68,6 +71,8 @@ export const GOSSIP_SCHEMA = {
     19: ['challenge', 'uint32'],
     20: ['response', 'uint32'],
     21: ['fingerprints', 'Fingerprints'],
+    22: ['name', 'text'],
+    23: ['wants_name', 'bool'],
   },
   StatusRange: { 1: ['after', 'text'], 2: ['up_to', 'text'] },
   Fingerprints: { 1: ['salt', 'uint32'], 2: ['ranges', 'RangeFingerprint'] },
@@ -78,9 +83,15 @@ export const GOSSIP_SCHEMA = {
     3: ['text', 'text'],
     4: ['destination', 'text'],
     5: ['hop_limit', 'uint32'],
+    20: ['route', 'RouteHeader'],
   },
-  DataRequest: { ...REQUEST, 16: ['more_hash_values', 'bytes'], 17: ['blocks_per_reply', 'uint32'] },
-  DataReply: { ...REQUEST, 5: ['data', 'bytes'], 16: ['more', 'DataBlock'] },
+  DataRequest: {
+    ...REQUEST,
+    16: ['more_hash_values', 'bytes'],
+    17: ['blocks_per_reply', 'uint32'],
+    20: ['route', 'RouteHeader'],
+  },
+  DataReply: { ...REQUEST, 5: ['data', 'bytes'], 16: ['more', 'DataBlock'], 20: ['route', 'RouteHeader'] },
   DataBlock: { 1: ['hash_value', 'bytes'], 2: ['data', 'bytes'] },
   SearchRequest: { 1: ['origin', 'text'], 2: ['budget', 'uint53'], 3: ['keywords', 'text'] },
   SearchReply: {
@@ -89,6 +100,7 @@ export const GOSSIP_SCHEMA = {
     3: ['hop_limit', 'uint32'],
     4: ['results', 'SearchResult'],
     16: ['trees', 'SearchResult'],
+    20: ['route', 'RouteHeader'],
   },
   SearchResult: {
     1: ['file_name', 'text'],
@@ -96,6 +108,10 @@ export const GOSSIP_SCHEMA = {
     3: ['chunk_map', 'numbers'],
     4: ['chunk_count', 'uint53'],
   },
+  RouteHeader: { 1: ['ack_id', 'uint32'], 2: ['path', 'uint32'] },
+  RouteRequest: { 1: ['id', 'uint32'], 2: ['destination', 'text'], 3: ['hop_limit', 'uint32'] },
+  RouteReply: { 1: ['id', 'uint32'] },
+  RouteAck: { 1: ['id', 'uint32'], 2: ['outcome', 'uint32'] },
 } as const;
 
 /** The fields of a PrivateMessage in the reference dialect, which swaps the text and the destination. */

@@ -11,6 +11,13 @@ import {
   dataRequest,
   type PrivateMessage,
   privateMessage,
+  type RouteAck,
+  type RouteHeader,
+  type RouteReply,
+  type RouteRequest,
+  routeAck,
+  routeReply,
+  routeRequest,
   type SearchReply,
   type SearchRequest,
   type SearchResult,
@@ -151,6 +158,13 @@ const message = <M extends object>(number: number, format: MessageFormat<M>): Fi
   },
 });
 
+/** Defines a field that is omitted if its value is undefined. */
+const optional = <T>(field: Field<T>): Field<T | undefined> => ({
+  tags: field.tags,
+  read: (reader, before, tag) => field.read(reader, before as T, tag),
+  write: (target, offset, tag, value) => (value === undefined ? offset : field.write(target, offset, tag, value)),
+});
+
 /** Defines a repeated field. */
 const repeated = <T>(field: Field<T>): Field<readonly T[]> => ({
   tags: field.tags,
@@ -180,13 +194,24 @@ export const STATUS_RANGE_FIELD: Field<StatusRange | undefined> = message(
     { kind: 'range', after: '', upTo: undefined },
     {
       after: name(1),
-      upTo: {
-        ...name(2),
-        write: (target, offset, tag, upTo) => (upTo === undefined ? offset : writeTextField(target, offset, tag, upTo)),
-      },
+      upTo: optional(name(2)),
     },
   ),
 );
+
+const ROUTE_HEADER_FIELD = optional(
+  message(20, new MessageFormat<RouteHeader>({ ackId: 0, path: 0 }, { ackId: uint32(1), path: uint32(2) })),
+);
+
+export const ROUTE_REQUEST_FORMAT = new MessageFormat<RouteRequest>(routeRequest(0, '', 0), {
+  id: uint32(1),
+  destination: name(2),
+  hopLimit: uint32(3),
+});
+
+export const ROUTE_REPLY_FORMAT = new MessageFormat<RouteReply>(routeReply(0), { id: uint32(1) });
+
+export const ROUTE_ACK_FORMAT = new MessageFormat<RouteAck>(routeAck(0, 0), { id: uint32(1), outcome: uint32(2) });
 
 export const SIMPLE_MESSAGE_FORMAT = new MessageFormat<SimpleMessage>(simple('', '', ''), {
   originalName: name(1),
@@ -205,6 +230,7 @@ export const PRIVATE_MESSAGE_FORMATS: Readonly<Record<Dialect, MessageFormat<Pri
     text: text(3),
     destination: text(4),
     hopLimit: uint32(5),
+    route: ROUTE_HEADER_FIELD,
   }),
   reference: new MessageFormat(privateMessage('', 0, '', '', 0), {
     origin: name(1),
@@ -212,6 +238,7 @@ export const PRIVATE_MESSAGE_FORMATS: Readonly<Record<Dialect, MessageFormat<Pri
     destination: text(3),
     text: text(4),
     hopLimit: uint32(5),
+    route: ROUTE_HEADER_FIELD,
   }),
 };
 
@@ -229,6 +256,7 @@ export const DATA_REQUEST_FORMAT = new MessageFormat<DataRequest>(dataRequest(''
     ...uint32(17),
     write: (target, offset, tag, blocks) => (blocks === 1 ? offset : writeUintField(target, offset, tag, blocks)),
   },
+  route: ROUTE_HEADER_FIELD,
 });
 
 const DATA_BLOCK = new MessageFormat<DataBlock>(
@@ -250,6 +278,7 @@ export const DATA_REPLY_FORMAT = new MessageFormat<DataReply>(dataReply('', '', 
       return DATA_BLOCK.write(value, target, writeVarint(target, writeVarint(target, offset, tag), size));
     },
   }),
+  route: ROUTE_HEADER_FIELD,
 });
 
 export const SEARCH_REQUEST_FORMAT = new MessageFormat<SearchRequest>(searchRequest('', 0, []), {
@@ -271,4 +300,5 @@ export const SEARCH_REPLY_FORMAT = new MessageFormat<SearchReply>(searchReply(''
   hopLimit: uint32(3),
   results: repeated(message(4, SEARCH_RESULT)),
   trees: repeated(message(16, SEARCH_RESULT)),
+  route: ROUTE_HEADER_FIELD,
 });

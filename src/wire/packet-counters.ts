@@ -16,6 +16,9 @@ export const COUNTER_LABELS = {
   bundle: 'bundle',
   tree: 'tree',
   strategyMessage: 'strategy_message',
+  routeRequest: 'route_request',
+  routeReply: 'route_reply',
+  routeAck: 'route_ack',
 } as const satisfies Record<Packet['kind'] | 'bundle', string>;
 
 /**

@@ -33,7 +33,9 @@ const LISTED_ONLY = 0x90;
 const CHALLENGE = 0x98;
 const RESPONSE = 0xa0;
 const FINGERPRINTS = 0xaa;
-const KNOWN = (0b11_1111 << 16) | 0b110;
+const NAME = 0xb2;
+const WANTS_NAME = 0xb8;
+const KNOWN = (0b1111_1111 << 16) | 0b110;
 
 const IDENTIFIER = 0x0a;
 const NEXT_ID = 0x10;
@@ -52,6 +54,8 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   let challenge: number | undefined;
   let response: number | undefined;
   let fingerprints: Fingerprints | undefined;
+  let name: string | undefined;
+  let wantsName = false;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === WANT) wants.push(readWant(reader));
@@ -62,11 +66,16 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
     else if (tag === CHALLENGE) challenge = reader.uint32() || undefined;
     else if (tag === RESPONSE) response = reader.uint32() || undefined;
     else if (tag === FINGERPRINTS) fingerprints = readFingerprints(reader);
+    else if (tag === NAME) name = reader.name();
+    else if (tag === WANTS_NAME) wantsName = reader.uint32() !== 0;
     else reader.skip(tag, KNOWN);
   }
   if (listed && range !== undefined) return 'bad-status';
   const scope = listed ? LISTED_ORIGINS : (range ?? ALL_ORIGINS);
-  return { kind: 'status', want: wants, scope, capabilities, route, challenge, response, fingerprints };
+  const read: Status = { kind: 'status', want: wants, scope, capabilities, route, challenge, response, fingerprints };
+  return name === undefined && !wantsName
+    ? read
+    : { ...read, ...(name !== undefined && { name }), ...(wantsName && { wantsName }) };
 }
 
 function readWant(reader: ProtobufReader): Want {
@@ -84,9 +93,9 @@ function readWant(reader: ProtobufReader): Want {
 }
 
 /**
- * Returns the encoded size of a simple Status, or undefined if the Status has a route, range, challenge, response or
- * fingerprints. The size is computed without encoding the packet, because the emulator calls this function millions of
- * times.
+ * Returns the encoded size of a simple Status, or undefined if the Status has a route, range, challenge, response,
+ * fingerprints or name fields. The size is computed without encoding the packet, because the emulator calls this
+ * function millions of times.
  */
 export function plainStatusSize({
   want: wants,
@@ -96,12 +105,16 @@ export function plainStatusSize({
   response,
   fingerprints,
   scope,
+  name,
+  wantsName,
 }: Status): number | undefined {
   if (
     route !== undefined ||
     challenge !== undefined ||
     response !== undefined ||
     fingerprints !== undefined ||
+    name !== undefined ||
+    wantsName === true ||
     scope.kind === 'range'
   )
     return undefined;
@@ -123,9 +136,12 @@ export function writeStatus(message: Status, target: Uint8Array, offset: number)
   end = writeScope(message.scope, target, end);
   if (message.challenge !== undefined) end = writeUintField(target, end, CHALLENGE, message.challenge);
   if (message.response !== undefined) end = writeUintField(target, end, RESPONSE, message.response);
-  if (message.fingerprints === undefined) return end;
-  const body = beginLengthDelimitedField(target, end, FINGERPRINTS);
-  return endLengthDelimitedField(target, body, writeFingerprints(message.fingerprints, target, body));
+  if (message.fingerprints !== undefined) {
+    const body = beginLengthDelimitedField(target, end, FINGERPRINTS);
+    end = endLengthDelimitedField(target, body, writeFingerprints(message.fingerprints, target, body));
+  }
+  if (message.name !== undefined) end = writeTextField(target, end, NAME, message.name);
+  return message.wantsName === true ? writeUintField(target, end, WANTS_NAME, 1) : end;
 }
 
 function writeWant(entry: Want, target: Uint8Array, offset: number): number {

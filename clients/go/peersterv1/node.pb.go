@@ -327,6 +327,10 @@ const (
 	EventKind_EVENT_KIND_NAME_CONFLICT EventKind = 21
 	// An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin.
 	EventKind_EVENT_KIND_FORKED EventKind = 22
+	// The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
+	// route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
+	// the node gives up on a private message.
+	EventKind_EVENT_KIND_ROUTE_REPAIR EventKind = 23
 )
 
 // Enum value maps for EventKind.
@@ -355,6 +359,7 @@ var (
 		20: "EVENT_KIND_SEARCH_ENDED",
 		21: "EVENT_KIND_NAME_CONFLICT",
 		22: "EVENT_KIND_FORKED",
+		23: "EVENT_KIND_ROUTE_REPAIR",
 	}
 	EventKind_value = map[string]int32{
 		"EVENT_KIND_UNSPECIFIED":     0,
@@ -380,6 +385,7 @@ var (
 		"EVENT_KIND_SEARCH_ENDED":    20,
 		"EVENT_KIND_NAME_CONFLICT":   21,
 		"EVENT_KIND_FORKED":          22,
+		"EVENT_KIND_ROUTE_REPAIR":    23,
 	}
 )
 
@@ -4794,7 +4800,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
 	"\x1bSEARCH_END_REASON_EXHAUSTED\x10\x02\x12\x1e\n" +
-	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xe1\x04\n" +
+	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xfe\x04\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11EVENT_KIND_CLIENT\x10\x01\x12\x15\n" +
@@ -4819,7 +4825,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1aEVENT_KIND_SEARCH_FINISHED\x10\x13\x12\x1b\n" +
 	"\x17EVENT_KIND_SEARCH_ENDED\x10\x14\x12\x1c\n" +
 	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
-	"\x11EVENT_KIND_FORKED\x10\x162\xe6\f\n" +
+	"\x11EVENT_KIND_FORKED\x10\x16\x12\x1b\n" +
+	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x172\xe6\f\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12S\n" +

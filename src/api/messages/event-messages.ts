@@ -57,6 +57,11 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   status: ({ from, status }) => ({ peer: formatAddress(from), versionVector: status.want.map(toVersionVectorEntry) }),
   'in-sync': (event) => ({ peer: formatAddress(event.with) }),
   route: (event) => ({ peer: formatAddress(event.nextHop), ...rumorDetails(event) }),
+  'route-repair': ({ destination, step, nextHop }) => ({
+    peer: nextHop === undefined ? '' : formatAddress(nextHop),
+    destination,
+    reason: step,
+  }),
   private: ({ from, message: { origin, text, hopLimit } }) => ({ peer: formatAddress(from), origin, text, hopLimit }),
   downloading: ({ file, metahash, chunk, from }) => ({ fileName: file, metahash, chunk: BigInt(chunk), origin: from }),
   reconstructed: ({ file, metahash }) => ({ fileName: file, metahash }),

@@ -105,6 +105,9 @@ function revealsOwnData(packet: Packet, name: string): boolean {
     case 'dataReply':
     case 'searchRequest':
     case 'searchReply':
+    case 'routeRequest':
+    case 'routeReply':
+    case 'routeAck':
       return false;
   }
 }

@@ -130,6 +130,8 @@ export class PeerStates {
   /** Two numbers per row: the last receive time in milliseconds, followed by the state flags. */
   private readonly cells: number[];
   private readonly rowByPeer: Map<Peer, number> | undefined;
+  /** The name of the peer in each row. Created when the first name is learned. */
+  private names: (string | undefined)[] | undefined = undefined;
 
   /** @param isSparse Whether only a few of the peers are expected to send packets. */
   constructor(peers: number, isSparse: boolean) {
@@ -159,9 +161,22 @@ export class PeerStates {
     this.cells[2 * row + 1] = bits;
   }
 
+  name(peer: Peer, index: number): string | undefined {
+    const row = this.rowOf(peer, index);
+    return row < 0 ? undefined : this.names?.[row];
+  }
+
+  /** Sets the name of a peer. The peer's flags must be nonzero. */
+  setName(peer: Peer, index: number, name: string | undefined): void {
+    this.names ??= new Array<string | undefined>(this.cells.length / 2);
+    this.names[this.rowOf(peer, index)] = name;
+  }
+
   /** Inserts a row for a peer that was added at `index`. `state` is the result of `remove`, or empty for a new peer. */
   insert(index: number, state: readonly number[]): void {
-    if (this.rowByPeer === undefined) this.cells.splice(2 * index, 0, state[0] ?? 0, state[1] ?? 0);
+    if (this.rowByPeer !== undefined) return;
+    this.cells.splice(2 * index, 0, state[0] ?? 0, state[1] ?? 0);
+    this.names?.splice(index, 0, undefined);
   }
 
   /**
@@ -169,13 +184,17 @@ export class PeerStates {
    * mode), the state is discarded.
    */
   remove(peer: Peer, index: number): readonly number[] {
-    if (this.rowByPeer === undefined) return this.cells.splice(2 * index, 2);
-    this.rowByPeer.delete(peer);
-    return [];
+    if (this.rowByPeer !== undefined) {
+      this.clear(peer, index);
+      return [];
+    }
+    this.names?.splice(index, 1);
+    return this.cells.splice(2 * index, 2);
   }
 
   /** Resets the state at `index` after a new peer has taken that position in the list. */
   clear(peer: Peer, index: number): void {
+    if (this.name(peer, index) !== undefined) this.setName(peer, index, undefined);
     if (this.rowByPeer === undefined) this.cells[2 * index + 1] = 0;
     else this.rowByPeer.delete(peer);
   }

@@ -14,7 +14,7 @@
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
-import type { Dialect, Packet, Status } from '../protocol/packet.js';
+import { Capability, type Dialect, type Packet, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
@@ -29,6 +29,8 @@ export class Peers extends PeerTable {
   private limiter: AmplificationLimiter | undefined = undefined;
   /** Cached value of `validated`, or undefined if it must be recomputed. */
   private validatedPeers: PeerList | undefined = undefined;
+  /** Maps a peer to the latest other peer that has stated the same name. Created when that first happens. */
+  private moves: Map<Peer, Peer> | undefined = undefined;
 
   constructor(
     private readonly context: Context,
@@ -169,10 +171,54 @@ export class Peers extends PeerTable {
     const dialect = status.route === undefined ? COURSE : REFERENCE;
     this.setFlags(
       from,
-      (this.flagsOf(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) |
+      (this.flagsOf(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP | WANTS_NAME)) |
+        (status.wantsName === true ? WANTS_NAME : 0) |
         dialect |
         (capabilities << CAPABILITIES_SHIFT),
     );
+    if ((capabilities & Capability.routes) === 0) this.setName(from, undefined);
+    else if (status.name !== undefined && !this.isUnvalidated(from)) this.setName(from, status.name);
+  }
+
+  /** Returns the name that a peer has stated, or undefined if it has stated none. Names are not authenticated. */
+  nameOf(peer: Peer): string | undefined {
+    return this.states?.name(peer, this.indexOf(peer));
+  }
+
+  /**
+   * Adds this node's name to a Status if the recipient has asked for it, or if this node has yet to learn the
+   * recipient's name (X24). Names travel only in Statuses that are sent anyway, so the exchange costs no datagrams.
+   */
+  withName(status: Status, to: Peer): Status {
+    const flags = this.flagsOf(to);
+    if (((flags >>> CAPABILITIES_SHIFT) & Capability.routes) === 0) return status;
+    const wantsName = this.nameOf(to) === undefined;
+    if ((!wantsName && (flags & WANTS_NAME) === 0) || this.isUnvalidated(to)) return status;
+    const named = { ...status, name: this.context.name, ...(wantsName && { wantsName }) };
+    if (this.context.outbox.sizeOf(named) > LIMITS.datagramBytes) return status;
+    this.setFlags(to, flags & ~WANTS_NAME);
+    return named;
+  }
+
+  /**
+   * Returns the address at which a neighbor is now reachable. If the neighbor's name has appeared at a second address,
+   * this is whichever of the two addresses sent a packet last (R19).
+   */
+  currentAddress(peer: Peer): Peer {
+    const moved = this.moves?.get(peer);
+    if (moved === undefined || this.nameOf(moved) !== this.nameOf(peer)) return peer;
+    return (this.lastHeard(moved) ?? -1) > (this.lastHeard(peer) ?? -1) ? moved : peer;
+  }
+
+  private setName(peer: Peer, name: string | undefined): void {
+    if (name === this.nameOf(peer) || this.flagsOf(peer) === 0) return;
+    this.states?.setName(peer, this.indexOf(peer), name);
+    // Anyone can state any name, so a node that verifies signatures does not let a name redirect its routes.
+    if (name === undefined || this.settings.signatures === 1 || this.list.length > LIMITS.configuredPeers) return;
+    for (let at = 0; at < this.list.length; at++) {
+      const other = this.at(at);
+      if (other !== peer && this.states?.name(other, at) === name) (this.moves ??= new Map()).set(other, peer);
+    }
   }
 
   /** Records a capability that a peer has demonstrated by using it. The peer's first Status may arrive much later. */
@@ -214,8 +260,10 @@ export class Peers extends PeerTable {
           `too many configured peers (limit: ${LIMITS.configuredPeers}); remove a peer first`,
         );
       this.markValidated(peer);
+      const name = this.nameOf(peer);
       const state = at < 0 ? [] : this.removeWithState(at, peer);
       this.insertWithState(this.configured++, peer, state);
+      this.setName(peer, name);
     }
     return this.info(peer, true);
   }
@@ -346,11 +394,12 @@ export class Peers extends PeerTable {
   private onPeerRemoved(peer: Peer): void {
     this.listener.onPeerRemoved(peer);
     this.limiter?.delete(peer);
+    this.moves?.delete(peer);
     if (this.context.outbox.wants('peer-removed')) this.context.outbox.emit({ kind: 'peer-removed', peer });
   }
 
   /** Returns the peer's last receive time, in milliseconds, or undefined if it has never sent a packet. */
-  private lastHeard(peer: Peer, at = this.indexOf(peer)): number | undefined {
+  lastHeard(peer: Peer, at = this.indexOf(peer)): number | undefined {
     return this.states === undefined || this.states.bits(peer, at) === 0 ? undefined : this.states.heardAt(peer, at);
   }
 
@@ -379,7 +428,14 @@ export class Peers extends PeerTable {
 
   private info(peer: Peer, configured: boolean): PeerInfo {
     const dialect = this.isDialectKnown(peer) ? this.dialect(peer) : undefined;
-    return { peer, configured, heardAt: this.lastHeard(peer), dialect, capabilities: this.capabilities(peer) };
+    return {
+      peer,
+      name: this.nameOf(peer),
+      configured,
+      heardAt: this.lastHeard(peer),
+      dialect,
+      capabilities: this.capabilities(peer),
+    };
   }
 }
 
@@ -392,6 +448,8 @@ interface RemovalListener {
 /** A snapshot of the state of one peer. */
 export interface PeerInfo {
   readonly peer: Peer;
+  /** The name that the peer has stated. Only Peerster nodes state their names. */
+  readonly name?: string | undefined;
   readonly configured: boolean;
   /** Monotonic time of the last packet from the peer, in milliseconds, or undefined if there was none. */
   readonly heardAt: number | undefined;
@@ -425,6 +483,8 @@ const COURSE = 16;
 const REFERENCE = 32;
 /** Flag that is set if the peer's last packet was not a rumor, Status or tree packet. */
 const NO_GOSSIP = 64;
+/** Flag that is set while the peer is waiting for this node's name. */
+const WANTS_NAME = 128;
 const CAPABILITIES_SHIFT = 8;
 /** The capability bits that are stored. This implementation does not use the higher bits. */
 const CAPABILITIES_MASK = 0x7f_ffff;

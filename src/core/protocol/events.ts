@@ -29,6 +29,7 @@ export const DROP_REASONS = [
   'unsigned',
   'forged',
   'forked',
+  'loop',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
@@ -51,6 +52,15 @@ export interface Match {
  */
 export type SearchEndReason = 'found' | 'exhausted' | 'canceled';
 
+/**
+ * A step of route repair.
+ *
+ * - `no-route`, `loop`, `hop-limit`, `no-ack`: a route discovery started for this reason.
+ * - `found`, `not-found`: the discovery ended.
+ * - `undelivered`: the node gave up on a private message that it was holding.
+ */
+export type RouteRepairStep = 'no-route' | 'loop' | 'hop-limit' | 'no-ack' | 'found' | 'not-found' | 'undelivered';
+
 /** An event that a node emits for logging, metrics and WatchEvents. */
 export type NodeEvent =
   /** The node accepted a message from a client. `destination` is set for a private message. */
@@ -72,6 +82,13 @@ export type NodeEvent =
   | { readonly kind: 'private'; readonly message: PrivateMessage; readonly from: Peer }
   /** A newer rumor updated the route to its origin. Packets for that origin now go to `nextHop`. */
   | { readonly kind: 'route'; readonly rumor: Rumor; readonly nextHop: Peer }
+  /** The node is repairing its route to `destination`. `nextHop` is the new next hop if `step` is `found`. */
+  | {
+      readonly kind: 'route-repair';
+      readonly destination: string;
+      readonly step: RouteRepairStep;
+      readonly nextHop: Peer | undefined;
+    }
   /** A download requested a block from node `from` for the first time. `chunk` is one-based, and 0 is the metafile. */
   | {
       readonly kind: 'downloading';
@@ -146,4 +163,5 @@ export const EVENT_KINDS: readonly EventKind[] = [
   'name-conflict',
   'forked',
   'dropped',
+  'route-repair',
 ];

@@ -17,7 +17,8 @@ export type Packet =
   | DataRequest
   | DataReply
   | SearchRequest
-  | SearchReply;
+  | SearchReply
+  | RouteControlPacket;
 
 /** A message of simple mode, which nodes flood without IDs or acknowledgments. */
 export interface SimpleMessage {
@@ -100,6 +101,10 @@ export interface Status {
    * announced `Capability.bundles`.
    */
   readonly fingerprints: Fingerprints | undefined;
+  /** The sender's name. Sent only to peers that announced `Capability.routes`, until they have learned the name. */
+  readonly name?: string;
+  /** Whether the sender asks the receiver to include its name in its next Status. */
+  readonly wantsName?: boolean;
 }
 
 /**
@@ -140,8 +145,20 @@ export interface StrategyMessage {
   readonly greeting: Status | undefined;
 }
 
-/** A message that is routed hop by hop to one destination, without acknowledgment. */
-export interface PrivateMessage {
+/** The route repair fields of a unicast packet. Sent only to peers that announced `Capability.routes`. */
+export interface RouteHeader {
+  /** A random number that a `RouteAck` echoes, or 0 if the sender wants no acknowledgment. */
+  readonly ackId: number;
+  /** ID of the `RouteRequest` whose path the packet follows, or 0 if the packet follows the routing tables. */
+  readonly path: number;
+}
+
+interface Routed {
+  readonly route?: RouteHeader | undefined;
+}
+
+/** A message that is routed hop by hop to one destination. */
+export interface PrivateMessage extends Routed {
   readonly kind: 'private';
   readonly origin: string;
   /** A random ID with which Peerster nodes detect duplicates. Nodes of the EPFL course (CS-438) always use 0. */
@@ -152,7 +169,7 @@ export interface PrivateMessage {
 }
 
 /** A routed request for the file block with the given hash. */
-export interface DataRequest {
+export interface DataRequest extends Routed {
   readonly kind: 'dataRequest';
   readonly origin: string;
   readonly destination: string;
@@ -170,7 +187,7 @@ export interface DataBlock {
   readonly data: Uint8Array;
 }
 
-export interface DataReply extends DataBlock {
+export interface DataReply extends DataBlock, Routed {
   readonly kind: 'dataReply';
   readonly origin: string;
   readonly destination: string;
@@ -194,7 +211,7 @@ export interface SearchResult {
   readonly chunkCount: number;
 }
 
-export interface SearchReply {
+export interface SearchReply extends Routed {
   readonly kind: 'searchReply';
   readonly origin: string;
   readonly destination: string;
@@ -210,6 +227,35 @@ export interface SearchReply {
 /** A packet that is addressed to one node by name and is forwarded hop by hop. */
 export type UnicastPacket = PrivateMessage | DataRequest | DataReply | SearchReply;
 
+/** A request for a path to `destination`, which nodes flood until its hop limit is reached. */
+export interface RouteRequest {
+  readonly kind: 'routeRequest';
+  /** A random number that identifies the request and the path that it finds. */
+  readonly id: number;
+  readonly destination: string;
+  readonly hopLimit: number;
+}
+
+/** The destination's reply to a `RouteRequest`. The reply retraces the request and establishes the path. */
+export interface RouteReply {
+  readonly kind: 'routeReply';
+  readonly id: number;
+}
+
+/** The values of `RouteAck.outcome`. */
+export const RouteOutcome = { delivered: 0, noRoute: 1, loop: 2, hopLimit: 3 } as const;
+
+/** The outcome of a unicast packet with a nonzero `RouteHeader.ackId`. The acknowledgment retraces the packet. */
+export interface RouteAck {
+  readonly kind: 'routeAck';
+  readonly id: number;
+  /** A `RouteOutcome`. Unknown values are treated as `noRoute`. */
+  readonly outcome: number;
+}
+
+/** A packet of the route repair extension. Sent only to peers that announced `Capability.routes`. */
+export type RouteControlPacket = RouteRequest | RouteReply | RouteAck;
+
 /** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. */
 export const Capability = {
   /**
@@ -221,6 +267,10 @@ export const Capability = {
   trees: 2,
   /** The node verifies signatures, so it can accept a signed rumor without the preceding route rumors. */
   signatures: 4,
+  /** The node exchanges names with its neighbors and repairs routes on demand. */
+  routes: 8,
+  /** Set in a single Status to ask a peer that supports route repair to announce its capabilities immediately. */
+  query: 16,
 } as const;
 
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
@@ -375,6 +425,18 @@ export function searchReply(
   trees: readonly SearchResult[] = NO_RESULTS,
 ): SearchReply {
   return { kind: 'searchReply', origin, destination, hopLimit, results, trees };
+}
+
+export function routeRequest(id: number, destination: string, hopLimit: number): RouteRequest {
+  return { kind: 'routeRequest', id, destination, hopLimit };
+}
+
+export function routeReply(id: number): RouteReply {
+  return { kind: 'routeReply', id };
+}
+
+export function routeAck(id: number, outcome: number): RouteAck {
+  return { kind: 'routeAck', id, outcome };
 }
 
 const NO_HASHES: readonly Uint8Array[] = [];

@@ -21,7 +21,13 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       return isValidName(packet.origin) && isValidName(packet.destination) ? undefined : 'bad-name';
     case 'searchRequest':
       return isValidName(packet.origin) ? undefined : 'bad-name';
+    case 'routeRequest':
+      return isValidName(packet.destination) ? undefined : 'bad-name';
+    case 'routeReply':
+    case 'routeAck':
+      return undefined;
     case 'status':
+      if (packet.name !== undefined && !isValidName(packet.name)) return 'bad-name';
       return packet.fingerprints?.ranges.every(hasValidBounds) === false ? 'bad-name' : undefined;
     case 'simple':
       return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';

@@ -10,6 +10,9 @@ import {
   LISTED_ORIGINS,
   type Packet,
   privateMessage,
+  routeAck,
+  routeReply,
+  routeRequest,
   rumor,
   type Status,
   type StatusScope,
@@ -110,6 +113,21 @@ const bundle: fc.Arbitrary<Bundle> = fc.record({
   tree: fc.option(tree, { nil: undefined }),
 });
 
+const unicast = fc.oneof(
+  fc.tuple(name, uint32, text, name, uint32).map((fields) => privateMessage(...fields)),
+  fc.tuple(name, name, uint32, bytes).map((fields) => dataRequest(...fields)),
+  fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),
+  fc.tuple(name, name, uint32, results).map((fields) => searchReply(...fields)),
+);
+const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
+  fc.tuple(unicast, uint32, uint32).map(([packet, ackId, path]) => ({ ...packet, route: { ackId, path } })),
+  fc.tuple(extendedStatus, name).map(([packet, sender]) => ({ ...packet, name: sender })),
+  fc.tuple(extendedStatus, name).map(([packet, sender]) => ({ ...packet, name: sender, wantsName: true })),
+  fc.tuple(uint32, name, uint32).map((fields) => routeRequest(...fields)),
+  uint32.map(routeReply),
+  fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
+);
+
 export const anyPacket: fc.Arbitrary<Packet | Bundle> = fc.oneof(
   plainPacket,
   extendedStatus,
@@ -119,6 +137,7 @@ export const anyPacket: fc.Arbitrary<Packet | Bundle> = fc.oneof(
   extendedReply,
   bundle,
   tree,
+  routeRepair,
   fc.tuple(uint32, bytes, fc.option(extendedStatus, { nil: undefined })).map((fields) => strategyMessage(...fields)),
 );
 export const dialect = fc.constantFrom('course' as const, 'reference' as const);

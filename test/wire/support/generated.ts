@@ -20,11 +20,14 @@ export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): Go
     case 'simple':
       return { ...empty, simple: omitKind(packet) };
     case 'dataReply':
-      return { ...empty, dataReply: { ...omitKind(packet), more: [...packet.more] } };
+      return { ...empty, dataReply: { ...omitKind(packet), route: packet.route, more: [...packet.more] } };
     case 'dataRequest': {
       const { more, blocksPerReply, ...fields } = omitKind(packet);
       const several = blocksPerReply === 1 ? undefined : blocksPerReply;
-      return { ...empty, dataRequest: { ...fields, moreHashValues: [...more], blocksPerReply: several } };
+      return {
+        ...empty,
+        dataRequest: { ...fields, route: packet.route, moreHashValues: [...more], blocksPerReply: several },
+      };
     }
     case 'rumor':
       return { ...empty, rumor: { origin: packet.origin, id: packet.id, text: packet.text, ...signatureOf(packet) } };
@@ -35,8 +38,8 @@ export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): Go
         ...empty,
         private:
           dialect === 'course'
-            ? omitKind(packet)
-            : { ...omitKind(packet), text: packet.destination, destination: packet.text },
+            ? { ...omitKind(packet), route: packet.route }
+            : { ...omitKind(packet), route: packet.route, text: packet.destination, destination: packet.text },
       };
     case 'searchRequest':
       return {
@@ -46,8 +49,19 @@ export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): Go
     case 'searchReply':
       return {
         ...empty,
-        searchReply: { ...omitKind(packet), results: packet.results.map(resultOf), trees: packet.trees.map(resultOf) },
+        searchReply: {
+          ...omitKind(packet),
+          route: packet.route,
+          results: packet.results.map(resultOf),
+          trees: packet.trees.map(resultOf),
+        },
       };
+    case 'routeRequest':
+      return { ...empty, routeRequest: omitKind(packet) };
+    case 'routeReply':
+      return { ...empty, routeReply: omitKind(packet) };
+    case 'routeAck':
+      return { ...empty, routeAck: omitKind(packet) };
     case 'tree':
       return { ...empty, tree: treeOf(packet) };
     case 'strategyMessage':
@@ -114,6 +128,8 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
     challenge: packet.challenge,
     response: packet.response,
     fingerprints: fingerprintsOf(packet),
+    name: packet.name,
+    wantsName: packet.wantsName,
   };
 }
 

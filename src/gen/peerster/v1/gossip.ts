@@ -86,7 +86,22 @@ export interface GossipPacket {
    * is sent together with `status`, so a peer without the strategy sees an ordinary Status packet. This field is a
    * Peerster extension.
    */
-  greetedStrategyMessage: StrategyMessage | undefined;
+  greetedStrategyMessage:
+    | StrategyMessage
+    | undefined;
+  /**
+   * A request for a path to a node. Sent only to peers that have announced the routes capability. This field is a
+   * Peerster extension.
+   */
+  routeRequest:
+    | RouteRequest
+    | undefined;
+  /** A response to `route_request`. This field is a Peerster extension. */
+  routeReply:
+    | RouteReply
+    | undefined;
+  /** The outcome of a unicast packet that asked for an acknowledgment. This field is a Peerster extension. */
+  routeAck: RouteAck | undefined;
 }
 
 /** A message that is broadcast in simple mode, without IDs or acknowledgments. */
@@ -255,6 +270,8 @@ export interface StatusPacket {
    * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
    * - 0x4 (signatures): signature verification.
+   * - 0x8 (routes): name exchange and route repair.
+   * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
    * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    */
   capabilities?:
@@ -289,7 +306,18 @@ export interface StatusPacket {
    * A compact summary that replaces a large version vector. If this field is set, `want` is empty. This field is a
    * Peerster extension.
    */
-  fingerprints: Fingerprints | undefined;
+  fingerprints:
+    | Fingerprints
+    | undefined;
+  /**
+   * The sender's name. Sent only to peers that have announced the routes capability. This field is a Peerster
+   * extension.
+   */
+  name?:
+    | string
+    | undefined;
+  /** If true, the sender asks the receiver to set `name` in its next Status. This field is a Peerster extension. */
+  wantsName?: boolean | undefined;
 }
 
 /** A protocol extension that limits a Status packet to a range of origin names. Names are compared by UTF-16 code units. */
@@ -336,7 +364,7 @@ export interface RangeFingerprint {
 }
 
 /**
- * A message that is routed hop by hop to one destination, without acknowledgment.
+ * A message that is routed hop by hop to one destination.
  *
  * The reference implementation (ageapps/Peerster) swaps two field numbers: it encodes the destination as field 3 and
  * the text as field 4.
@@ -362,7 +390,14 @@ export interface PrivateMessage {
     | string
     | undefined;
   /** The number of hops that the packet may still travel. Each forwarding node decrements the value. */
-  hopLimit?: number | undefined;
+  hopLimit?:
+    | number
+    | undefined;
+  /**
+   * The route repair fields. Sent only to peers that have announced the routes capability. This field is a Peerster
+   * extension.
+   */
+  route: RouteHeader | undefined;
 }
 
 /** A request for a block (a file chunk or a metafile), identified by its hash. */
@@ -389,7 +424,14 @@ export interface DataRequest {
    */
   moreHashValues: Uint8Array[];
   /** The maximum number of blocks that one DataReply may contain. The default is 1. This field is a Peerster extension. */
-  blocksPerReply?: number | undefined;
+  blocksPerReply?:
+    | number
+    | undefined;
+  /**
+   * The route repair fields. Sent only to peers that have announced the routes capability. This field is a Peerster
+   * extension.
+   */
+  route: RouteHeader | undefined;
 }
 
 /** A response to a DataRequest. The response contains a block (a file chunk or a metafile). */
@@ -419,6 +461,11 @@ export interface DataReply {
    * is a Peerster extension.
    */
   more: DataBlock[];
+  /**
+   * The route repair fields. Sent only to peers that have announced the routes capability. This field is a Peerster
+   * extension.
+   */
+  route: RouteHeader | undefined;
 }
 
 /** An additional block in a DataReply. */
@@ -469,6 +516,11 @@ export interface SearchReply {
    * single chunk. This field is a Peerster extension.
    */
   trees: SearchResult[];
+  /**
+   * The route repair fields. Sent only to peers that have announced the routes capability. This field is a Peerster
+   * extension.
+   */
+  route: RouteHeader | undefined;
 }
 
 /** A matching file in a SearchReply. */
@@ -490,6 +542,52 @@ export interface SearchResult {
   chunkCount?: bigint | undefined;
 }
 
+/**
+ * A protocol extension that lets the sender of a unicast packet detect a broken route and use a discovered path. See
+ * "Route repair" in docs/reference/protocol.md.
+ */
+export interface RouteHeader {
+  /** A random number that a RouteAck echoes, or 0 if the sender wants no acknowledgment. */
+  ackId?:
+    | number
+    | undefined;
+  /** The ID of the RouteRequest whose path the packet follows, or 0 if the packet follows the routing tables. */
+  path?: number | undefined;
+}
+
+/** A protocol extension that searches for a path to a node. Nodes flood the request until its hop limit is reached. */
+export interface RouteRequest {
+  /** A random number that identifies the request and the path that it finds. */
+  id?:
+    | number
+    | undefined;
+  /** The name of the node to find. */
+  destination?:
+    | string
+    | undefined;
+  /** The number of hops that the request may still travel. Each forwarding node decrements the value. */
+  hopLimit?: number | undefined;
+}
+
+/** The destination's response to a RouteRequest. The response retraces the request and establishes the path. */
+export interface RouteReply {
+  /** The ID of the RouteRequest. */
+  id?: number | undefined;
+}
+
+/** The outcome of a unicast packet whose RouteHeader has a nonzero `ack_id`. The acknowledgment retraces the packet. */
+export interface RouteAck {
+  /** The `ack_id` of the packet. */
+  id?:
+    | number
+    | undefined;
+  /**
+   * The outcome: 0 if the packet was delivered, 1 if a node had no route, 2 if the packet looped, and 3 if it reached
+   * its hop limit.
+   */
+  outcome?: number | undefined;
+}
+
 function createBaseGossipPacket(): GossipPacket {
   return {
     simple: undefined,
@@ -504,6 +602,9 @@ function createBaseGossipPacket(): GossipPacket {
     tree: undefined,
     strategyMessage: undefined,
     greetedStrategyMessage: undefined,
+    routeRequest: undefined,
+    routeReply: undefined,
+    routeAck: undefined,
   };
 }
 
@@ -544,6 +645,15 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.greetedStrategyMessage !== undefined) {
       StrategyMessage.encode(message.greetedStrategyMessage, writer.uint32(170).fork()).join();
+    }
+    if (message.routeRequest !== undefined) {
+      RouteRequest.encode(message.routeRequest, writer.uint32(178).fork()).join();
+    }
+    if (message.routeReply !== undefined) {
+      RouteReply.encode(message.routeReply, writer.uint32(186).fork()).join();
+    }
+    if (message.routeAck !== undefined) {
+      RouteAck.encode(message.routeAck, writer.uint32(194).fork()).join();
     }
     return writer;
   },
@@ -657,6 +767,30 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.greetedStrategyMessage = StrategyMessage.decode(reader, reader.uint32());
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.routeRequest = RouteRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.routeReply = RouteReply.decode(reader, reader.uint32());
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.routeAck = RouteAck.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -707,6 +841,21 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.greeted_strategy_message)
         ? StrategyMessage.fromJSON(object.greeted_strategy_message)
         : undefined,
+      routeRequest: isSet(object.routeRequest)
+        ? RouteRequest.fromJSON(object.routeRequest)
+        : isSet(object.route_request)
+        ? RouteRequest.fromJSON(object.route_request)
+        : undefined,
+      routeReply: isSet(object.routeReply)
+        ? RouteReply.fromJSON(object.routeReply)
+        : isSet(object.route_reply)
+        ? RouteReply.fromJSON(object.route_reply)
+        : undefined,
+      routeAck: isSet(object.routeAck)
+        ? RouteAck.fromJSON(object.routeAck)
+        : isSet(object.route_ack)
+        ? RouteAck.fromJSON(object.route_ack)
+        : undefined,
     };
   },
 
@@ -747,6 +896,15 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.greetedStrategyMessage !== undefined) {
       obj.greetedStrategyMessage = StrategyMessage.toJSON(message.greetedStrategyMessage);
+    }
+    if (message.routeRequest !== undefined) {
+      obj.routeRequest = RouteRequest.toJSON(message.routeRequest);
+    }
+    if (message.routeReply !== undefined) {
+      obj.routeReply = RouteReply.toJSON(message.routeReply);
+    }
+    if (message.routeAck !== undefined) {
+      obj.routeAck = RouteAck.toJSON(message.routeAck);
     }
     return obj;
   },
@@ -793,6 +951,15 @@ export const GossipPacket: MessageFns<GossipPacket> = {
       (object.greetedStrategyMessage !== undefined && object.greetedStrategyMessage !== null)
         ? StrategyMessage.fromPartial(object.greetedStrategyMessage)
         : undefined;
+    message.routeRequest = (object.routeRequest !== undefined && object.routeRequest !== null)
+      ? RouteRequest.fromPartial(object.routeRequest)
+      : undefined;
+    message.routeReply = (object.routeReply !== undefined && object.routeReply !== null)
+      ? RouteReply.fromPartial(object.routeReply)
+      : undefined;
+    message.routeAck = (object.routeAck !== undefined && object.routeAck !== null)
+      ? RouteAck.fromPartial(object.routeAck)
+      : undefined;
     return message;
   },
 };
@@ -1606,6 +1773,8 @@ function createBaseStatusPacket(): StatusPacket {
     challenge: undefined,
     response: undefined,
     fingerprints: undefined,
+    name: undefined,
+    wantsName: undefined,
   };
 }
 
@@ -1634,6 +1803,12 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     }
     if (message.fingerprints !== undefined) {
       Fingerprints.encode(message.fingerprints, writer.uint32(170).fork()).join();
+    }
+    if (message.name !== undefined) {
+      writer.uint32(178).string(message.name);
+    }
+    if (message.wantsName !== undefined) {
+      writer.uint32(184).bool(message.wantsName);
     }
     return writer;
   },
@@ -1715,6 +1890,22 @@ export const StatusPacket: MessageFns<StatusPacket> = {
             message.fingerprints = Fingerprints.decode(reader, reader.uint32());
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.wantsName = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1737,6 +1928,12 @@ export const StatusPacket: MessageFns<StatusPacket> = {
       challenge: isSet(object.challenge) ? globalThis.Number(object.challenge) : undefined,
       response: isSet(object.response) ? globalThis.Number(object.response) : undefined,
       fingerprints: isSet(object.fingerprints) ? Fingerprints.fromJSON(object.fingerprints) : undefined,
+      name: isSet(object.name) ? globalThis.String(object.name) : undefined,
+      wantsName: isSet(object.wantsName)
+        ? globalThis.Boolean(object.wantsName)
+        : isSet(object.wants_name)
+        ? globalThis.Boolean(object.wants_name)
+        : undefined,
     };
   },
 
@@ -1766,6 +1963,12 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     if (message.fingerprints !== undefined) {
       obj.fingerprints = Fingerprints.toJSON(message.fingerprints);
     }
+    if (message.name !== undefined) {
+      obj.name = message.name;
+    }
+    if (message.wantsName !== undefined) {
+      obj.wantsName = message.wantsName;
+    }
     return obj;
   },
 
@@ -1786,6 +1989,8 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     message.fingerprints = (object.fingerprints !== undefined && object.fingerprints !== null)
       ? Fingerprints.fromPartial(object.fingerprints)
       : undefined;
+    message.name = object.name ?? undefined;
+    message.wantsName = object.wantsName ?? undefined;
     return message;
   },
 };
@@ -2077,7 +2282,14 @@ export const RangeFingerprint: MessageFns<RangeFingerprint> = {
 };
 
 function createBasePrivateMessage(): PrivateMessage {
-  return { origin: undefined, id: undefined, text: undefined, destination: undefined, hopLimit: undefined };
+  return {
+    origin: undefined,
+    id: undefined,
+    text: undefined,
+    destination: undefined,
+    hopLimit: undefined,
+    route: undefined,
+  };
 }
 
 export const PrivateMessage: MessageFns<PrivateMessage> = {
@@ -2096,6 +2308,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     }
     if (message.hopLimit !== undefined) {
       writer.uint32(40).uint32(message.hopLimit);
+    }
+    if (message.route !== undefined) {
+      RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2153,6 +2368,14 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
             message.hopLimit = reader.uint32();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.route = RouteHeader.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2176,6 +2399,7 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
         : isSet(object.hop_limit)
         ? globalThis.Number(object.hop_limit)
         : undefined,
+      route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
 
@@ -2196,6 +2420,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     if (message.hopLimit !== undefined) {
       obj.hopLimit = Math.round(message.hopLimit);
     }
+    if (message.route !== undefined) {
+      obj.route = RouteHeader.toJSON(message.route);
+    }
     return obj;
   },
 
@@ -2209,6 +2436,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     message.text = object.text ?? undefined;
     message.destination = object.destination ?? undefined;
     message.hopLimit = object.hopLimit ?? undefined;
+    message.route = (object.route !== undefined && object.route !== null)
+      ? RouteHeader.fromPartial(object.route)
+      : undefined;
     return message;
   },
 };
@@ -2221,6 +2451,7 @@ function createBaseDataRequest(): DataRequest {
     hashValue: undefined,
     moreHashValues: [],
     blocksPerReply: undefined,
+    route: undefined,
   };
 }
 
@@ -2243,6 +2474,9 @@ export const DataRequest: MessageFns<DataRequest> = {
     }
     if (message.blocksPerReply !== undefined) {
       writer.uint32(136).uint32(message.blocksPerReply);
+    }
+    if (message.route !== undefined) {
+      RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2308,6 +2542,14 @@ export const DataRequest: MessageFns<DataRequest> = {
             message.blocksPerReply = reader.uint32();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.route = RouteHeader.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2344,6 +2586,7 @@ export const DataRequest: MessageFns<DataRequest> = {
         : isSet(object.blocks_per_reply)
         ? globalThis.Number(object.blocks_per_reply)
         : undefined,
+      route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
 
@@ -2367,6 +2610,9 @@ export const DataRequest: MessageFns<DataRequest> = {
     if (message.blocksPerReply !== undefined) {
       obj.blocksPerReply = Math.round(message.blocksPerReply);
     }
+    if (message.route !== undefined) {
+      obj.route = RouteHeader.toJSON(message.route);
+    }
     return obj;
   },
 
@@ -2381,6 +2627,9 @@ export const DataRequest: MessageFns<DataRequest> = {
     message.hashValue = object.hashValue ?? undefined;
     message.moreHashValues = object.moreHashValues?.map((e) => e) || [];
     message.blocksPerReply = object.blocksPerReply ?? undefined;
+    message.route = (object.route !== undefined && object.route !== null)
+      ? RouteHeader.fromPartial(object.route)
+      : undefined;
     return message;
   },
 };
@@ -2393,6 +2642,7 @@ function createBaseDataReply(): DataReply {
     hashValue: undefined,
     data: undefined,
     more: [],
+    route: undefined,
   };
 }
 
@@ -2415,6 +2665,9 @@ export const DataReply: MessageFns<DataReply> = {
     }
     for (const v of message.more) {
       DataBlock.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.route !== undefined) {
+      RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2480,6 +2733,14 @@ export const DataReply: MessageFns<DataReply> = {
             message.more.push(DataBlock.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.route = RouteHeader.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2508,6 +2769,7 @@ export const DataReply: MessageFns<DataReply> = {
         : undefined,
       data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
       more: globalThis.Array.isArray(object?.more) ? object.more.map((e: any) => DataBlock.fromJSON(e)) : [],
+      route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
 
@@ -2531,6 +2793,9 @@ export const DataReply: MessageFns<DataReply> = {
     if (message.more?.length) {
       obj.more = message.more.map((e) => DataBlock.toJSON(e));
     }
+    if (message.route !== undefined) {
+      obj.route = RouteHeader.toJSON(message.route);
+    }
     return obj;
   },
 
@@ -2545,6 +2810,9 @@ export const DataReply: MessageFns<DataReply> = {
     message.hashValue = object.hashValue ?? undefined;
     message.data = object.data ?? undefined;
     message.more = object.more?.map((e) => DataBlock.fromPartial(e)) || [];
+    message.route = (object.route !== undefined && object.route !== null)
+      ? RouteHeader.fromPartial(object.route)
+      : undefined;
     return message;
   },
 };
@@ -2743,7 +3011,7 @@ export const SearchRequest: MessageFns<SearchRequest> = {
 };
 
 function createBaseSearchReply(): SearchReply {
-  return { origin: undefined, destination: undefined, hopLimit: undefined, results: [], trees: [] };
+  return { origin: undefined, destination: undefined, hopLimit: undefined, results: [], trees: [], route: undefined };
 }
 
 export const SearchReply: MessageFns<SearchReply> = {
@@ -2762,6 +3030,9 @@ export const SearchReply: MessageFns<SearchReply> = {
     }
     for (const v of message.trees) {
       SearchResult.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.route !== undefined) {
+      RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -2819,6 +3090,14 @@ export const SearchReply: MessageFns<SearchReply> = {
             message.trees.push(SearchResult.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.route = RouteHeader.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2844,6 +3123,7 @@ export const SearchReply: MessageFns<SearchReply> = {
         ? object.results.map((e: any) => SearchResult.fromJSON(e))
         : [],
       trees: globalThis.Array.isArray(object?.trees) ? object.trees.map((e: any) => SearchResult.fromJSON(e)) : [],
+      route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
 
@@ -2864,6 +3144,9 @@ export const SearchReply: MessageFns<SearchReply> = {
     if (message.trees?.length) {
       obj.trees = message.trees.map((e) => SearchResult.toJSON(e));
     }
+    if (message.route !== undefined) {
+      obj.route = RouteHeader.toJSON(message.route);
+    }
     return obj;
   },
 
@@ -2877,6 +3160,9 @@ export const SearchReply: MessageFns<SearchReply> = {
     message.hopLimit = object.hopLimit ?? undefined;
     message.results = object.results?.map((e) => SearchResult.fromPartial(e)) || [];
     message.trees = object.trees?.map((e) => SearchResult.fromPartial(e)) || [];
+    message.route = (object.route !== undefined && object.route !== null)
+      ? RouteHeader.fromPartial(object.route)
+      : undefined;
     return message;
   },
 };
@@ -3032,6 +3318,352 @@ export const SearchResult: MessageFns<SearchResult> = {
     message.chunkCount = (object.chunkCount !== undefined && object.chunkCount !== null)
       ? BigInt(object.chunkCount)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseRouteHeader(): RouteHeader {
+  return { ackId: undefined, path: undefined };
+}
+
+export const RouteHeader: MessageFns<RouteHeader> = {
+  encode(message: RouteHeader, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.ackId !== undefined) {
+      writer.uint32(8).uint32(message.ackId);
+    }
+    if (message.path !== undefined) {
+      writer.uint32(16).uint32(message.path);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteHeader {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteHeader();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.ackId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.path = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RouteHeader {
+    return {
+      ackId: isSet(object.ackId)
+        ? globalThis.Number(object.ackId)
+        : isSet(object.ack_id)
+        ? globalThis.Number(object.ack_id)
+        : undefined,
+      path: isSet(object.path) ? globalThis.Number(object.path) : undefined,
+    };
+  },
+
+  toJSON(message: RouteHeader): unknown {
+    const obj: any = {};
+    if (message.ackId !== undefined) {
+      obj.ackId = Math.round(message.ackId);
+    }
+    if (message.path !== undefined) {
+      obj.path = Math.round(message.path);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RouteHeader>): RouteHeader {
+    return RouteHeader.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RouteHeader>): RouteHeader {
+    const message = createBaseRouteHeader();
+    message.ackId = object.ackId ?? undefined;
+    message.path = object.path ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRouteRequest(): RouteRequest {
+  return { id: undefined, destination: undefined, hopLimit: undefined };
+}
+
+export const RouteRequest: MessageFns<RouteRequest> = {
+  encode(message: RouteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.destination !== undefined) {
+      writer.uint32(18).string(message.destination);
+    }
+    if (message.hopLimit !== undefined) {
+      writer.uint32(24).uint32(message.hopLimit);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.destination = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hopLimit = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RouteRequest {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      destination: isSet(object.destination) ? globalThis.String(object.destination) : undefined,
+      hopLimit: isSet(object.hopLimit)
+        ? globalThis.Number(object.hopLimit)
+        : isSet(object.hop_limit)
+        ? globalThis.Number(object.hop_limit)
+        : undefined,
+    };
+  },
+
+  toJSON(message: RouteRequest): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.destination !== undefined) {
+      obj.destination = message.destination;
+    }
+    if (message.hopLimit !== undefined) {
+      obj.hopLimit = Math.round(message.hopLimit);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RouteRequest>): RouteRequest {
+    return RouteRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RouteRequest>): RouteRequest {
+    const message = createBaseRouteRequest();
+    message.id = object.id ?? undefined;
+    message.destination = object.destination ?? undefined;
+    message.hopLimit = object.hopLimit ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRouteReply(): RouteReply {
+  return { id: undefined };
+}
+
+export const RouteReply: MessageFns<RouteReply> = {
+  encode(message: RouteReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteReply();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RouteReply {
+    return { id: isSet(object.id) ? globalThis.Number(object.id) : undefined };
+  },
+
+  toJSON(message: RouteReply): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RouteReply>): RouteReply {
+    return RouteReply.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RouteReply>): RouteReply {
+    const message = createBaseRouteReply();
+    message.id = object.id ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRouteAck(): RouteAck {
+  return { id: undefined, outcome: undefined };
+}
+
+export const RouteAck: MessageFns<RouteAck> = {
+  encode(message: RouteAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.outcome !== undefined) {
+      writer.uint32(16).uint32(message.outcome);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteAck {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteAck();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.outcome = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RouteAck {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      outcome: isSet(object.outcome) ? globalThis.Number(object.outcome) : undefined,
+    };
+  },
+
+  toJSON(message: RouteAck): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.outcome !== undefined) {
+      obj.outcome = Math.round(message.outcome);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RouteAck>): RouteAck {
+    return RouteAck.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RouteAck>): RouteAck {
+    const message = createBaseRouteAck();
+    message.id = object.id ?? undefined;
+    message.outcome = object.outcome ?? undefined;
     return message;
   },
 };

@@ -293,6 +293,12 @@ export enum EventKind {
   EVENT_KIND_NAME_CONFLICT = 21,
   /** EVENT_KIND_FORKED - An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin. */
   EVENT_KIND_FORKED = 22,
+  /**
+   * EVENT_KIND_ROUTE_REPAIR - The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
+   * route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
+   * the node gives up on a private message.
+   */
+  EVENT_KIND_ROUTE_REPAIR = 23,
   UNRECOGNIZED = -1,
 }
 
@@ -367,6 +373,9 @@ export function eventKindFromJSON(object: any): EventKind {
     case 22:
     case "EVENT_KIND_FORKED":
       return EventKind.EVENT_KIND_FORKED;
+    case 23:
+    case "EVENT_KIND_ROUTE_REPAIR":
+      return EventKind.EVENT_KIND_ROUTE_REPAIR;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -422,6 +431,8 @@ export function eventKindToJSON(object: EventKind): string {
       return "EVENT_KIND_NAME_CONFLICT";
     case EventKind.EVENT_KIND_FORKED:
       return "EVENT_KIND_FORKED";
+    case EventKind.EVENT_KIND_ROUTE_REPAIR:
+      return "EVENT_KIND_ROUTE_REPAIR";
     case EventKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

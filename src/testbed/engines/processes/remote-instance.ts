@@ -14,6 +14,7 @@ import {
   type EventKind,
   type Match,
   type NodeEvent,
+  type RouteRepairStep,
 } from '../../../core/protocol/events.js';
 import { privateMessage, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
@@ -220,6 +221,12 @@ const EVENT_CONVERTERS: {
   'peer-removed': (_event, peer) => ({ kind: 'peer-removed', peer }),
   collision: (event, from) => ({ kind: 'collision', rumor: rumorOf(event), from }),
   'name-conflict': (event, from) => ({ kind: 'name-conflict', rumor: rumorOf(event), from }),
+  'route-repair': ({ destination, reason }, from) => ({
+    kind: 'route-repair',
+    destination,
+    step: reason as RouteRepairStep,
+    nextHop: reason === 'found' ? from : undefined,
+  }),
   forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
   dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
 };

@@ -217,6 +217,11 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """The node received a rumor that was published under its own name by another node."""
     EVENT_KIND_FORKED: _EventKind.ValueType  # 22
     """An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin."""
+    EVENT_KIND_ROUTE_REPAIR: _EventKind.ValueType  # 23
+    """The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
+    route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
+    the node gives up on a private message.
+    """
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper):
     """The type of a protocol event in a node's trace."""
@@ -269,6 +274,11 @@ EVENT_KIND_NAME_CONFLICT: EventKind.ValueType  # 21
 """The node received a rumor that was published under its own name by another node."""
 EVENT_KIND_FORKED: EventKind.ValueType  # 22
 """An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin."""
+EVENT_KIND_ROUTE_REPAIR: EventKind.ValueType  # 23
+"""The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
+route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
+the node gives up on a private message.
+"""
 global___EventKind = EventKind
 
 @typing.final
