@@ -225,8 +225,7 @@ func (n *Node) Messages(ctx context.Context, filter *pb.MessageFilter) iter.Seq2
 // AddPeer adds peer to this node's configured peers and returns the new entry. It fails like [Node.AddPeerAddress], or
 // if the peer's gossip address cannot be determined.
 //
-// On the local and processes engines, packets to a peer added this way bypass the network's relays, so faults do not
-// affect them. Use [Network.Link] to add a link that faults apply to.
+// In a network, AddPeer also links the two nodes, and faults apply to the new link.
 func (n *Node) AddPeer(ctx context.Context, peer *Node) (*pb.Peer, error) {
 	address, err := peer.resolveGossipAddress(ctx)
 	if err != nil {
@@ -247,8 +246,8 @@ func (n *Node) AddPeerAddress(ctx context.Context, address string) (*pb.Peer, er
 
 // RemovePeer removes peer from this node's peers, like [Node.RemovePeerAddress].
 //
-// On the local and processes engines, a node knows its neighbors in the topology by relay addresses, so RemovePeer does
-// not remove them. Use [Network.Unlink] for those neighbors.
+// In a network, the link between the two nodes is removed when neither has the other as a peer. Use [Network.Unlink] to
+// disconnect them in one step.
 func (n *Node) RemovePeer(ctx context.Context, peer *Node) error {
 	address, err := peer.resolveGossipAddress(ctx)
 	if err != nil {

@@ -235,6 +235,7 @@ export class Node implements AsyncDisposable {
 
   /**
    * Adds a peer. If the node already discovered this peer from incoming packets, the peer is marked as configured.
+   * In a network, the call also links the two nodes, and faults apply to the new link.
    *
    * @param peer - A node, or its gossip address as `host:port`.
    * @returns The peer's entry in the peer list.
@@ -245,7 +246,8 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Removes a peer if it is present. The node discovers the peer again if the peer sends another packet.
+   * Removes a peer if it is present. The node discovers the peer again if the peer sends another packet. In a network,
+   * the link between the two nodes is removed when neither has the other as a peer.
    *
    * @param peer - A node, or its gossip address as `host:port`.
    * @throws {PeersterError} `INVALID_ADDRESS`.

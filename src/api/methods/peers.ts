@@ -5,6 +5,7 @@ import type { PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
+import type { PeerChange } from '../../node/control/node-control.js';
 import { paginate } from '../messages/pages.js';
 import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
@@ -13,7 +14,7 @@ import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../ser
  * or belongs to this node.
  */
 export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
-  const peer = await context.control.resolve(address);
+  const peer = await resolvePeer(context, 'add', address);
   const added = context.control.command((node) => node.addPeer(peer));
   if (added === undefined)
     throw new PeersterError('INVALID_ADDRESS', `cannot add ${address} as a peer: it is this node's own address`);
@@ -23,11 +24,15 @@ export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
 
 /** Removes a peer. An unknown peer is ignored, so the call is safe to retry. Throws INVALID_ADDRESS. */
 export const removePeer: NodeHandler<'removePeer'> = async (context, { address }) => {
-  const peer = await context.control.resolve(address);
+  const peer = await resolvePeer(context, 'remove', address);
   context.control.command((node) => node.removePeer(peer));
   await savePeers(context);
   return {};
 };
+
+async function resolvePeer({ control }: ServiceContext, change: PeerChange, address: string) {
+  return control.resolve((await control.beforePeerChange?.(change, address)) ?? address);
+}
 
 /** Persists the peer list, so that the change survives a crash. */
 async function savePeers({ control: { storage } }: ServiceContext): Promise<void> {

@@ -84,6 +84,9 @@ export interface FileControl {
   content(metahash: string): AsyncIterable<Uint8Array>;
 }
 
+/** A change to a node's peers that a client has requested. */
+export type PeerChange = 'add' | 'remove';
+
 /**
  * A running node, as seen by the gRPC service and all other code outside the core.
  *
@@ -130,6 +133,11 @@ export interface NodeControl {
    * INVALID_ADDRESS.
    */
   resolve(address: string): Promise<Peer>;
+  /**
+   * Called before a client adds or removes a peer, if the node belongs to a testbed network. Returns the address at
+   * which the node reaches the peer. Throws INVALID_ADDRESS if the network does not allow the change.
+   */
+  readonly beforePeerChange?: ((change: PeerChange, address: string) => Promise<string>) | undefined;
   /** Converts a time on the node's monotonic clock to milliseconds since the Unix epoch. */
   wallTime(at: number): number;
   /** Signal that is aborted when the node starts to close. Open streams then end with UNAVAILABLE. */

@@ -51,6 +51,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   /** Set by `close`. Resolves when the data directory has been released for use by another node. */
   closed: Promise<void> = Promise.resolve();
   readonly storage: NodeStorage | undefined;
+  beforePeerChange: NodeControl['beforePeerChange'];
   private readonly book: AddressBook;
   private readonly endpoint: Endpoint;
   private readonly flushScheduler = new FlushScheduler(

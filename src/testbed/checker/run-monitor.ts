@@ -32,6 +32,8 @@ interface RunMonitorOptions {
   readonly links: Links;
   /** Whether the run uses virtual time. If so, machine load cannot affect the result and is not monitored. */
   readonly isVirtual: boolean;
+  /** Whether nodes restore their rumors from disk when they restart. */
+  readonly hasStorage?: boolean;
   /** Requirements for which `TrafficChecker` reports a violation at the first occurrence. */
   readonly strict?: ReadonlySet<string>;
 }

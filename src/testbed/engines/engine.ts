@@ -11,7 +11,7 @@ import type { RouteCredentials } from '../../api/node-route.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Want } from '../../core/protocol/packet.js';
-import type { NodeControl } from '../../node/control/node-control.js';
+import type { NodeControl, PeerChange } from '../../node/control/node-control.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../scenario/scenario-node.js';
 import type { ExternalNode } from './external-node.js';
@@ -36,6 +36,21 @@ export interface NetworkCounts {
 /** The node indexes of a node's neighbors. */
 export interface Neighbors extends Iterable<number> {
   readonly size: number;
+}
+
+/** Keeps the links of a network on real sockets consistent with the peers that API clients add and remove. */
+export interface PeerLinks {
+  /**
+   * Adds or removes a peer of a node. Adding a peer creates a link if there is none. Removing a peer removes the link
+   * unless the other node still has this node as a peer.
+   *
+   * @param address The peer's name, or any address that the API has returned for the peer.
+   * @returns The address at which the node reaches the peer.
+   * @throws INVALID_ADDRESS if the address is unknown, or if the peer to add is the node itself or has been removed.
+   */
+  changePeer(node: number, change: PeerChange, address: string): Promise<string>;
+  /** Returns the gossip address of the node that a link's address leads to. Other addresses are returned unchanged. */
+  toGossipAddress(address: string): string;
 }
 
 /**
@@ -73,6 +88,8 @@ export interface Engine {
   areLinked(a: number, b: number): boolean;
   /** Returns a node's neighbors, in no particular order. */
   neighbors(node: number): Neighbors;
+  /** Absent if the engine sees every change to a node's peers, and nodes know each other by their gossip addresses. */
+  readonly peerLinks?: PeerLinks;
   /** Node and link counts, if the engine maintains them to avoid scanning a very large network. */
   readonly counts?: NetworkCounts;
 
@@ -147,6 +164,21 @@ export function countNodesAndLinks(engine: Engine): NetworkCounts {
 /** Returns the error for an attempt to link a node to itself. */
 export function selfLinkError(name: string): PeersterError {
   return new PeersterError('INVALID_STATE', `cannot link ${name} to itself; specify two different nodes`);
+}
+
+/** Returns the error for a peer address that does not belong to any node of the network. */
+export function unknownAddressError(address: string): PeersterError {
+  return new PeersterError(
+    'INVALID_ADDRESS',
+    `unknown address "${address.slice(0, 100)}": must be the name or the gossip address of a node in this network`,
+  );
+}
+
+/** Throws INVALID_ADDRESS if `node` cannot add `peer` as a peer. */
+export function checkNewPeer(engine: Pick<Engine, 'names' | 'state'>, node: number, peer: number): void {
+  if (peer !== node && engine.state(peer) !== 'removed') return;
+  const reason = peer === node ? 'a node cannot be its own peer' : 'it has been removed from the network';
+  throw new PeersterError('INVALID_ADDRESS', `cannot add ${engine.names[peer]} as a peer: ${reason}`);
 }
 
 /** Returns the error for a request to restart a killed process with its in-memory state intact. */

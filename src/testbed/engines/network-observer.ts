@@ -29,6 +29,11 @@ export interface NetworkObserver {
   onAccepted?(at: number, node: number, origin: string, id: number, from: number): void;
   onNodeChange?(at: number, node: number, change: NodeStateChange): void;
   onLinkChange?(at: number, a: number, b: number, isUp: boolean): void;
+  /**
+   * Called when a node is linked to `other` but does not have it as a peer, because of an AddPeer call on `other` or a
+   * RemovePeer call on the node. This lasts until the node receives a packet from `other`, adds it, or restarts.
+   */
+  onPeerUnlisted?(at: number, node: number, other: number): void;
   /** Called for each node event whose kind `wants` accepts. */
   onEvent?(at: number, node: number, event: NodeEvent): void;
   wants?(kind: EventKind): boolean;
@@ -103,6 +108,10 @@ export class NetworkObservers {
   onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
     for (const observer of this.observers) observer.onLinkChange?.(at, a, b, isUp);
     this.notifyListeners();
+  }
+
+  onPeerUnlisted(at: number, node: number, other: number): void {
+    for (const observer of this.observers) observer.onPeerUnlisted?.(at, node, other);
   }
 
   onEvent(at: number, node: number, event: NodeEvent): void {

@@ -250,6 +250,7 @@ async function createObservers(
     // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
     usesStatusExchange: areCourseStrategies || (!isTree && antiEntropy > 0),
     isVirtual: scenario.engine === 'emulated',
+    hasStorage: scenario.storage !== undefined,
     strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []))),
   };
   return new Monitor({ ...checks, ackTimeout, links }, factories);

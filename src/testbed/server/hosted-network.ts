@@ -32,6 +32,7 @@ import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
 import { EpochTracker, RemoteNodeRoute } from './epochs.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
+import { LinkedNodeRoute } from './linked-node-route.js';
 import type { NetworkDirectory } from './network-directory.js';
 import { NetworkEventLog } from './network-event-log.js';
 import { OutputLineStore } from './output-line-store.js';
@@ -206,6 +207,12 @@ class NodeRoutes {
   }
 
   private createRoute(location: NodeControl | string, node: number): NodeRoute {
+    const { peerLinks } = this.engine;
+    const route = this.createDirectRoute(location, node);
+    return peerLinks === undefined ? route : new LinkedNodeRoute(route, peerLinks, node);
+  }
+
+  private createDirectRoute(location: NodeControl | string, node: number): NodeRoute {
     if (typeof location === 'string') return new RemoteNodeRoute(this.engine, this.epochs, node, location);
     return this.createLocalRoute(location.info.name, location.closing, (shutdownSignal, onPublish) =>
       createNodeService(new ServiceContext(location, VERSION, shutdownSignal, this.epochs.epochOf), onPublish),

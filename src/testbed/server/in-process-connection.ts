@@ -13,16 +13,20 @@ import { createInProcessApi } from './network-service.js';
 
 /** Returns a connection that hosts emulated networks in this process. Closing the connection closes the networks. */
 export function connectInProcess(): ServerConnection {
-  return createLazyConnection('', async () => openConnection());
+  return createLazyConnection('', async () => connectToRegistry(createRegistry()));
 }
 
-function openConnection(): ServerConnection {
-  const networks = new NetworkRegistry({
+function createRegistry(): NetworkRegistry {
+  return new NetworkRegistry({
     allowsPrograms: false,
     // Custom strategies are safe here, because they come from the program that owns this process.
     allowsStrategies: true,
     advice: 'start a server with startNetwork from peerster/testing',
   });
+}
+
+/** Returns a connection to the networks of a registry. Closing the connection closes the networks. */
+export function connectToRegistry(networks: NetworkRegistry): ServerConnection {
   const methods = createInProcessApi(networks);
   return {
     address: '',

@@ -143,7 +143,11 @@ export class NetworkEventLog {
     return {
       ...observer,
       onEvent: (at, node, event) => {
-        const payload = () => ({ $case: 'trace', value: toTraceEvent(event, this.engine.time.toWall(at)) }) as const;
+        const payload = () => {
+          const trace = toTraceEvent(event, this.engine.time.toWall(at));
+          const peer = this.engine.peerLinks?.toGossipAddress(trace.peer) ?? trace.peer;
+          return { $case: 'trace', value: { ...trace, peer } } as const;
+        };
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE, at, node, event, payload });
       },
       wants: (kind) => this.tracedKinds.has(kind),

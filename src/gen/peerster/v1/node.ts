@@ -7890,6 +7890,9 @@ export const NodeServiceDefinition = {
      * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
      * effect. A node with a data directory keeps the peer across restarts.
      *
+     * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+     * links the two nodes, and faults apply to the new link.
+     *
      * Errors:
      *
      * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
@@ -7907,7 +7910,8 @@ export const NodeServiceDefinition = {
      * Removes a peer from the node.
      *
      * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
-     * again as a discovered peer.
+     * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
+     * other as a peer.
      *
      * Errors:
      *
@@ -8223,6 +8227,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
    * effect. A node with a data directory keeps the peer across restarts.
    *
+   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+   * links the two nodes, and faults apply to the new link.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
@@ -8233,7 +8240,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * Removes a peer from the node.
    *
    * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
-   * again as a discovered peer.
+   * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
+   * other as a peer.
    *
    * Errors:
    *
@@ -8479,6 +8487,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
    * effect. A node with a data directory keeps the peer across restarts.
    *
+   * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+   * links the two nodes, and faults apply to the new link.
+   *
    * Errors:
    *
    * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
@@ -8489,7 +8500,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * Removes a peer from the node.
    *
    * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
-   * again as a discovered peer.
+   * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
+   * other as a peer.
    *
    * Errors:
    *

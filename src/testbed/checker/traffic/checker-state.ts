@@ -27,6 +27,8 @@ export interface NodeDirectory {
    * before a violation is reported.
    */
   readonly strict?: ReadonlySet<string> | undefined;
+  /** Whether nodes restore their rumors from disk when they restart. */
+  readonly hasStorage?: boolean | undefined;
 }
 
 /** A decoded packet together with the datagram that carried it. */
@@ -36,7 +38,10 @@ export interface ObservedPacket<P extends Packet = Packet> extends ObservedDatag
 
 /** The checker's model of a node, inferred from the node's traffic. */
 class CheckedNode {
+  /** The linked nodes that this node has as peers. */
   readonly neighbors = new Set<number>();
+  /** The linked nodes that this node has removed from its peers or has not discovered yet. */
+  readonly unlisted = new Set<number>();
   /** The traffic history since the node last lost its state. */
   history = new NodeHistory();
   /**
@@ -85,9 +90,17 @@ export class CheckerState {
     return node;
   }
 
-  /** Discards the history of a node that has restarted without its state. */
+  /** Discards the history of a node that has restarted without its state, and thus with all linked nodes as peers. */
   clearHistory(node: number): void {
     this.node(node).history = new NodeHistory();
+    this.node(node).history.isIncomplete = this.directory.hasStorage === true;
+    for (const other of this.node(node).unlisted) this.setListed(node, other, true);
+  }
+
+  /** Records whether a node has a linked node as a peer. Does nothing if the nodes are not linked. */
+  setListed(node: number, other: number, isListed: boolean): void {
+    const { neighbors, unlisted } = this.node(node);
+    if ((isListed ? unlisted : neighbors).delete(other)) (isListed ? neighbors : unlisted).add(other);
   }
 
   setLink(a: number, b: number, isUp: boolean): void {
@@ -95,7 +108,8 @@ export class CheckerState {
       [a, b],
       [b, a],
     ] as const) {
-      const { neighbors, history } = this.node(one);
+      const { neighbors, unlisted, history } = this.node(one);
+      unlisted.delete(other);
       if (isUp) neighbors.add(other);
       else neighbors.delete(other);
       history.clearNeighborVector(other);
@@ -186,8 +200,8 @@ const MAX_FULL_STATUS_BYTES = 7_000;
 /** The rumors and Status packets that a node has sent and received since it last lost its state. */
 class NodeHistory {
   /**
-   * Whether the history is unreliable. This happens if the node received too many rumors to track, or received a
-   * corrupted datagram whose effect is unknown.
+   * Whether the history is unreliable. This happens if the node received too many rumors to track, restored rumors
+   * from disk, or received a corrupted datagram whose effect is unknown.
    */
   isIncomplete = false;
   /** The highest next ID that the node has reported in its own Status packets, by origin. */

@@ -68,6 +68,11 @@ function areEqual(one: readonly Want[], other: readonly Want[]): boolean {
  * window is so short that a periodic anti-entropy Status rarely falls into it by chance.
  */
 const REPLY_WINDOW_MS = 30;
+/**
+ * Shortest anti-entropy period at which replies can be told apart from periodic Status packets, in milliseconds. With a
+ * shorter period, too many periodic packets fall into the reply window.
+ */
+const MIN_CHECKED_PERIOD_MS = 4 * REPLY_WINDOW_MS;
 
 /** Number of times that a node must reply to a Status from an in-sync peer before a violation is reported. */
 const MIN_IDLE_REPLIES = 12;
@@ -95,6 +100,8 @@ export class IdleStatusCheck extends BaseTrafficCheck implements TrafficCheck {
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
+    const { antiEntropy } = this.state.node(to).settings;
+    if (antiEntropy > 0 && antiEntropy < MIN_CHECKED_PERIOD_MS) return;
     const record = this.records.ensure(newRecord, to, from);
     if (packet.kind === 'rumor') [record.rumorAt, record.pending] = [at, undefined];
     if (!hasVersionVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < REPLY_WINDOW_MS) return;

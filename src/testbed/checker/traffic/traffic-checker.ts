@@ -99,7 +99,9 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     if (packet.kind === 'rumor') history.addReceived(packet, seen);
     if (hasVersionVector(packet)) history.addNeighborStatus(packet, seen);
     // Skip invalid packets, because nodes drop them.
-    if (!isAltered && validatePacket(packet) === undefined) for (const check of this.checks) check.arrived?.(seen);
+    if (isAltered || validatePacket(packet) !== undefined) return;
+    this.state.setListed(datagram.to, datagram.from, true);
+    for (const check of this.checks) check.arrived?.(seen);
   }
 
   unreadableSent(reason: DropReason, datagram: ObservedDatagram): void {
@@ -120,6 +122,11 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
   onLinkChange(_at: number, a: number, b: number, isUp: boolean): void {
     this.state.setLink(a, b, isUp);
     for (const { records } of this.checks) for (const node of [a, b]) records?.reset(node);
+  }
+
+  onPeerUnlisted(_at: number, node: number, other: number): void {
+    this.state.setListed(node, other, false);
+    for (const { records } of this.checks) records?.reset(node);
   }
 
   /** Checks deadlines. All packets sent before `now` must already have been reported to the checker. */

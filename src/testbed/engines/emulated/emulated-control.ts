@@ -16,11 +16,14 @@ import type {
   NodeClock,
   NodeControl,
   NodeInfo,
+  PeerChange,
   StorageControl,
   StoredResponse,
 } from '../../../node/control/node-control.js';
 import { NodeControlBase } from '../../../node/control/node-control-base.js';
 import type { PacketCounters } from '../../../wire/packet-counters.js';
+import type { NodeState } from '../../scenario/scenario-node.js';
+import { checkNewPeer } from '../engine.js';
 import type { LogDisks } from './log-disks.js';
 import { concatenate, type MemoryDisk } from './memory-disk.js';
 import type { VirtualTime } from './virtual-time.js';
@@ -31,8 +34,10 @@ export interface EmulatedControlHost {
   node(index: number): Node;
   /** Runs a command as one step of a node. Throws INVALID_STATE if the node is not up. */
   act<T>(index: number, command: (node: Node) => T): T;
-  /** Returns the peer for a node name or `virtual:NUMBER`. Throws INVALID_ADDRESS for any other address. */
+  /** Returns the peer for a node's name or gossip address. Throws INVALID_ADDRESS for any other address. */
   resolve(address: string): Peer;
+  readonly names: readonly string[];
+  state(index: number): NodeState;
   shutDown(index: number): void;
   /** Returns a node's file store, or undefined if the node has not used files yet. */
   fileDisk(index: number): MemoryDisk | undefined;
@@ -121,6 +126,11 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
 
   async resolve(address: string): Promise<Peer> {
     return this.host.resolve(address);
+  }
+
+  async beforePeerChange(change: PeerChange, address: string): Promise<string> {
+    if (change === 'add') checkNewPeer(this.host, this.index, this.host.resolve(address).port);
+    return address;
   }
 
   wallTime(at: number): number {

@@ -14,7 +14,14 @@ import { type ExternalProgram, programForNode } from '../../scenario/programs/ex
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
 import { createConnections } from '../connections.js';
-import { cannotKeepStateError, type Engine, type Neighbors, type NetworkCounts, selfLinkError } from '../engine.js';
+import {
+  cannotKeepStateError,
+  type Engine,
+  type Neighbors,
+  type NetworkCounts,
+  selfLinkError,
+  unknownAddressError,
+} from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import type {
   DatagramObserver,
@@ -29,7 +36,7 @@ import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-contro
 import { MemoryDisk } from './memory-disk.js';
 import { NodeAddresses } from './node-addresses.js';
 import { createPeerList, EmulatedSignatures } from './node-options.js';
-import type { NodeStep } from './node-table.js';
+import type { LinkChange } from './node-table.js';
 import { type EmulatedOptions, Simulator } from './simulator.js';
 import type { StdioNodeHost, StdioNodeLifecycle } from './stdio-manager.js';
 import { VirtualTime } from './virtual-time.js';
@@ -162,7 +169,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.note(`up ${index} kept`);
     for (const completion of answers) this.schedule(index, 0, completion);
     this.wake(index);
-    for (const each of changes) this.runStep(index, each);
+    for (const each of changes) this.changeNode(index, each);
     this.reportChange(index, change);
   }
 
@@ -244,8 +251,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   async link(a: number, b: number): Promise<void> {
     this.checkLink(a, b, false);
     this.addLink(a, b);
-    this.changeNode(a, (node) => void node.addPeer(this.peer(b)));
-    this.changeNode(b, (node) => void node.addPeer(this.peer(a)));
+    this.changeNode(a, { other: b, isLinked: true });
+    this.changeNode(b, { other: a, isLinked: true });
     this.time.scheduleSlice();
   }
 
@@ -274,14 +281,16 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
 
   private disconnect(a: number, b: number): void {
     this.removeLink(a, b);
-    this.changeNode(a, (node) => void node.removePeer(this.peer(b)));
-    this.changeNode(b, (node) => void node.removePeer(this.peer(a)));
+    this.changeNode(a, { other: b, isLinked: false });
+    this.changeNode(b, { other: a, isLinked: false });
   }
 
-  /** Applies a change to a node immediately, or defers the change until the node is up again. */
-  private changeNode(index: number, change: NodeStep): void {
+  /** Updates a node's peers immediately, or defers the change until the node is up again. */
+  private changeNode(index: number, change: LinkChange): void {
     const node = this.nodes.at(index);
-    if (node.state === 'up') this.runStep(index, change);
+    const peer = this.peer(change.other);
+    if (node.state === 'up')
+      this.runStep(index, (core) => void (change.isLinked ? core.addPeer(peer) : core.removePeer(peer)));
     else if (node.state !== 'removed') node.changes = appendItem(node.changes, change);
   }
 
@@ -300,8 +309,15 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   /** Adds and removes links to match a node's peer list after an API call has changed the list. */
   private syncLinksWithPeers(index: number): void {
     const known = new Set(Array.from(this.node(index).neighbors, ({ port }) => port));
-    for (const other of [...this.links.of(index)]) if (!known.delete(other)) this.removeIfUnknown(index, other, true);
-    for (const other of known) this.addLink(index, other);
+    for (const other of [...this.links.of(index)]) {
+      if (known.delete(other)) continue;
+      this.observers.onPeerUnlisted(this.now, index, other);
+      this.removeIfUnknown(index, other, true);
+    }
+    for (const other of known) {
+      this.addLink(index, other);
+      this.observers.onPeerUnlisted(this.now, other, index);
+    }
   }
 
   /**
@@ -310,7 +326,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
     // The other node may not have been created yet. If so, it will list this node as a peer when it starts.
     const core: Node | undefined = this.node(other);
-    const isKnown = core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0;
+    const deferred = this.nodes.at(other).changes.findLast((change) => change.other === index);
+    const isKnown = deferred?.isLinked ?? (core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0);
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
   }
 
@@ -448,14 +465,12 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     return this.nodes.peers[peer.port] === peer ? peer.port : this.stdioNodes?.nodeOf(peer);
   }
 
-  /** Returns the peer for a node name or `virtual:NUMBER`. Throws INVALID_ADDRESS for any other address. */
+  /** Returns the peer for a node's name or gossip address. Throws INVALID_ADDRESS for any other address. */
   resolve(address: string): Peer {
-    const peer = this.nodes.peers[this.find(address) ?? Number(/^virtual:(\d+)$/.exec(address)?.[1] ?? -1)];
-    if (peer !== undefined) return peer;
-    throw new PeersterError(
-      'INVALID_ADDRESS',
-      `unknown address "${address}": must be the name of a node in this network or virtual:NUMBER`,
-    );
+    const index = this.find(address) ?? this.addresses.nodeOf(address) ?? /^virtual:(\d+)$/.exec(address)?.[1];
+    const peer = this.nodes.peers[Number(index)];
+    if (peer === undefined) throw unknownAddressError(address);
+    return peer;
   }
 
   programOf(index: number): ExternalProgram | undefined {

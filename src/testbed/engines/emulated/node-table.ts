@@ -41,6 +41,12 @@ export interface DatagramInTransit {
 /** An action that runs as one step of a node. */
 export type NodeStep = (node: Node) => void;
 
+/** A neighbor that a node has gained or lost. */
+export interface LinkChange {
+  readonly other: number;
+  readonly isLinked: boolean;
+}
+
 /** The address of an emulated node. `port` is the node's index. */
 export class VirtualPeer implements Peer {
   readonly host = 'virtual';
@@ -77,7 +83,7 @@ export class EmulatedNodeSlot {
   /** Log position up to which accepted rumors have been reported to observers. */
   reportedPosition = 0;
   /** Link changes that were deferred while the node was not up. */
-  changes: readonly NodeStep[] = EMPTY;
+  changes: readonly LinkChange[] = EMPTY;
   /** Disk completions that were deferred while the node was not up. */
   completions: readonly NodeStep[] = EMPTY;
   /** Datagrams that arrived while the node was paused. */

@@ -2,6 +2,7 @@
 // limit the size of the network.
 
 import { type GrpcServer, serveNode } from '../../../api/serve-node.js';
+import { formatAddress } from '../../../core/protocol/address.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
 import type { Want } from '../../../core/protocol/packet.js';
@@ -14,7 +15,7 @@ import { VERSION } from '../../../version.js';
 import { createConnections } from '../connections.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
-import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
+import { type NodeInit, type NodeInstance, startOnGossipPort } from '../sockets/node-instance.js';
 import { SocketEngine } from '../sockets/socket-engine.js';
 
 /**
@@ -43,19 +44,22 @@ export class LocalEngine extends SocketEngine {
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
     const signing = { key: this.directories.keyOf(init) };
-    const node = await openUdpNode({
-      name,
-      peers,
-      settings,
-      seed,
-      memoryLimitBytes: memory,
-      signing,
-      strategy,
-      gossipAddress: '127.0.0.1:0',
-      directories: { data },
-      forgetPeers: true,
-      connections: createConnections(this, init.node, { link: (other) => this.linkForStrategy(init.node, other) }),
-    });
+    const node = await startOnGossipPort(init, (gossipAddress) =>
+      openUdpNode({
+        name,
+        peers,
+        settings,
+        seed,
+        memoryLimitBytes: memory,
+        signing,
+        strategy,
+        gossipAddress,
+        directories: { data },
+        forgetPeers: true,
+        connections: createConnections(this, init.node, { link: (other) => this.linkForStrategy(init.node, other) }),
+      }),
+    );
+    node.beforePeerChange = (change, address) => this.changePeer(init.node, change, address);
     return LocalInstance.start(node, uiPort, init);
   }
 
@@ -141,6 +145,10 @@ class LocalInstance implements NodeInstance {
   async removePeer(address: string): Promise<void> {
     const peer = await this.control.resolve(address);
     this.control.command((node) => node.removePeer(peer));
+  }
+
+  async listPeers(): Promise<readonly string[]> {
+    return this.control.query((node) => Array.from(node.neighbors, formatAddress));
   }
 
   async subscribe(kinds: ReadonlySet<EventKind>): Promise<void> {

@@ -9,7 +9,7 @@ import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from
 import type { OutputLine } from '../../supervisor/protocol.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
-import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
+import { type NodeInit, type NodeInstance, startOnGossipPort } from '../sockets/node-instance.js';
 import { SocketEngine } from '../sockets/socket-engine.js';
 import { RemoteInstance } from './remote-instance.js';
 
@@ -84,14 +84,16 @@ export class ProcessEngine extends SocketEngine {
       const launcher = (this.launcher ??= this.createLauncher(this.supervisor));
       return this.startSemaphore.run(() => launcher.launch(init, program));
     }
-    const argv = [
+    const argv = (address: string) => [
       process.execPath,
       this.program,
       'node',
-      ...buildNodeFlags(init, this.directories.keyOf(init), this.nodeToken?.file),
+      ...buildNodeFlags(init, this.directories.keyOf(init), this.nodeToken?.file, address),
     ];
     return this.startSemaphore.run(async () => {
-      const { process: started, line } = await this.supervisor.start(argv, READY_PATTERN);
+      const { process: started, line } = await startOnGossipPort(init, (address) =>
+        this.supervisor.start(argv(address), READY_PATTERN),
+      );
       return new ProcessInstance(started, JSON.parse(line) as ReadyMessage, this.nodeToken, init);
     });
   }
@@ -112,11 +114,12 @@ export function buildNodeFlags(
   { name, peers, seed, strategy, data, settings: requested }: NodeInit,
   keyFile: string | undefined,
   tokenFile: string | undefined,
+  gossipAddress = '127.0.0.1:0',
 ): readonly string[] {
   return [
     `-name=${name}`,
     '-UIPort=0',
-    '-gossipAddr=127.0.0.1:0',
+    `-gossipAddr=${gossipAddress}`,
     `-peers=${peers.join(',')}`,
     `-seed=${seed}`,
     `-set=${formatChangedSettings(requested)}`,

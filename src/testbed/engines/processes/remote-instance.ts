@@ -90,13 +90,24 @@ export abstract class RemoteInstance implements NodeInstance {
     await this.callWithTimeout((options) => this.connection.node.removePeer({ address }, options));
   }
 
+  async listPeers(): Promise<readonly string[]> {
+    const addresses: string[] = [];
+    let pageToken = '';
+    do {
+      const page = await this.callWithTimeout((options) => this.connection.node.listPeers({ pageToken }, options));
+      addresses.push(...page.peers.map(({ address }) => address));
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+    return addresses;
+  }
+
   /**
    * Makes a call to the node, and throws TIMED_OUT if the node does not respond in time. Without the timeout, a hung
    * process would block all later commands, including the command that stops it.
    */
-  private async callWithTimeout(call: (options: { readonly signal: AbortSignal }) => Promise<unknown>): Promise<void> {
+  private callWithTimeout<T>(call: (options: { readonly signal: AbortSignal }) => Promise<T>): Promise<T> {
     const timeout = timeoutSignal(COMMAND_TIMEOUT_MS);
-    await call({ signal: AbortSignal.any([this.ending.signal, timeout]) }).catch((error: unknown) => {
+    return call({ signal: AbortSignal.any([this.ending.signal, timeout]) }).catch((error: unknown) => {
       if (!timeout.aborted) throw error;
       throw new PeersterError(
         'TIMED_OUT',
@@ -146,7 +157,7 @@ export abstract class RemoteInstance implements NodeInstance {
   }
 }
 
-/** Timeout for adding or removing a peer, in milliseconds. */
+/** Timeout for adding, removing or listing peers, in milliseconds. */
 const COMMAND_TIMEOUT_MS = 5_000;
 
 /**

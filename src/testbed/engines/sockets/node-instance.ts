@@ -19,6 +19,8 @@ import type { RealTime } from './real-time.js';
 export interface NodeInit extends NodeConfig {
   /** Addresses (ip:port) of the initial peers. */
   readonly peers: readonly string[];
+  /** Address (ip:port) of the previous instance's gossip socket, or undefined for the first instance. */
+  readonly previousAddress: string | undefined;
   /** The node's data directory, or undefined if the log is not persisted. */
   readonly data: string | undefined;
   /**
@@ -68,6 +70,8 @@ export interface NodeInstance {
   publishFile?(content: string): Promise<number>;
   addPeer(address: string): Promise<void>;
   removePeer(address: string): Promise<void>;
+  /** Returns the addresses (ip:port) of the node's peers. Absent for external nodes, whose peers are inferred. */
+  listPeers?(): Promise<readonly string[]>;
   /** Replaces the set of event kinds that the node reports. Resolves when the subscription is active. */
   subscribe(kinds: ReadonlySet<EventKind>): Promise<void>;
   pause(): Promise<void>;
@@ -110,6 +114,11 @@ export class NodeSlot {
   /** Number of instances started so far. */
   instanceCount = 0;
   readonly neighbors = new Set<number>();
+  /**
+   * The neighbors that the node did not have as peers when it was last checked, because it had removed them or had not
+   * discovered them yet.
+   */
+  readonly unlisted = new Set<number>();
   /** Tasks that were deferred until the node is up again. */
   private pendingTasks: Task[] = [];
 
@@ -143,9 +152,10 @@ export class NodeSlot {
     for (const task of tasks) await task(instance);
   }
 
-  /** Installs a new instance and discards the deferred tasks. */
+  /** Installs a new instance, which has all neighbors as peers, and discards the deferred tasks. */
   start(instance: NodeInstance): void {
     this.pendingTasks = [];
+    this.unlisted.clear();
     this.instance = instance;
     this.state = 'up';
   }
@@ -178,6 +188,18 @@ export async function closeOnFailure(
   } finally {
     signal?.removeEventListener('abort', close);
   }
+}
+
+/**
+ * Calls `start` with the address to listen on. A restarted node keeps its gossip address, unless another socket has
+ * taken the port in the meantime.
+ */
+export function startOnGossipPort<T>(
+  { previousAddress }: NodeInit,
+  start: (address: string) => Promise<T>,
+): Promise<T> {
+  const startOnAnyPort = (): Promise<T> => start('127.0.0.1:0');
+  return previousAddress === undefined ? startOnAnyPort() : start(previousAddress).catch(startOnAnyPort);
 }
 
 /** Waits for all tasks to settle, then throws the error of the first task that failed, if any. */

@@ -7,19 +7,29 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Want } from '../../../core/protocol/packet.js';
-import type { NodeControl } from '../../../node/control/node-control.js';
+import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
+import { resolveHost } from '../../../node/udp/addresses/hosts.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { cannotKeepStateError, type Engine, type Neighbors, selfLinkError } from '../engine.js';
+import {
+  cannotKeepStateError,
+  checkNewPeer,
+  type Engine,
+  type Neighbors,
+  type PeerLinks,
+  selfLinkError,
+  unknownAddressError,
+} from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import {
@@ -64,7 +74,7 @@ export interface LinksContext extends UdpProxyOptions {
  * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
  * Subclasses decide where the nodes run.
  */
-export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> implements Engine {
+export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> implements Engine, PeerLinks {
   abstract readonly kind: EngineKind;
   readonly seed: number;
   readonly time: RealTime;
@@ -75,6 +85,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   readonly names: string[] = [];
   /** Node indexes by name. Indexes and names are never reused. */
   private readonly indexes = new Map<string, number>();
+  readonly peerLinks: PeerLinks = this;
+  /**
+   * Node indexes by every address (ip:port) that has led to the node: its gossip addresses and the addresses of its
+   * links. An entry outlives its socket, because a client may still use the address.
+   */
+  private readonly nodeByAddress = new Map<string, number>();
   private readonly slots: NodeSlot[] = [];
   private readonly observers = new NetworkObservers(() => this.subscribeAll());
   private subscribedKinds: ReturnType<NetworkObservers['wantedKinds']> = new Set();
@@ -158,6 +174,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   crash(node: number): Promise<void> {
     return this.command([node], async (slot) => {
+      await this.refreshUnlisted(node);
       slot.checkState('up', 'paused');
       slot.state = 'down';
       this.socketLinks.attach(node, undefined);
@@ -169,14 +186,15 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   restart(node: number, memory: RestartMemory): Promise<void> {
     return this.command([node], async (slot) => {
       slot.checkState('down');
-      if (memory === 'kept') await this.recover(node, slot);
-      else await this.startInstance(node);
-      this.reportChange(node, memory === 'kept' ? 'restarted' : 'restarted-without-state');
+      if (memory === 'lost') return this.startInstance(node);
+      await this.recover(node, slot);
+      this.reportChange(node, 'restarted');
     });
   }
 
   pause(node: number): Promise<void> {
     return this.command([node], async (slot) => {
+      await this.refreshUnlisted(node);
       const instance = slot.requireUp();
       slot.state = 'paused';
       await instance.pause();
@@ -210,6 +228,22 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   unlink(a: number, b: number): Promise<void> {
     return this.command([a, b], () => this.closeLink(a, b));
+  }
+
+  async changePeer(node: number, change: PeerChange, address: string): Promise<string> {
+    const other = await this.findByAddress(address);
+    if (other !== undefined)
+      return this.command([node, other], () =>
+        change === 'add' ? this.addLinkedPeer(node, other) : this.removeLinkedPeer(node, other),
+      );
+    // A node outside the network becomes a peer if it sends a packet to a node's gossip address.
+    if ((await this.listPeers(node)).includes(address)) return address;
+    throw unknownAddressError(address);
+  }
+
+  toGossipAddress(address: string): string {
+    const node = this.nodeByAddress.get(address);
+    return (node === undefined ? undefined : this.gossipAddress(node)) ?? address;
   }
 
   areLinked(a: number, b: number): boolean {
@@ -336,7 +370,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       const instance = await this.startNode(this.createInit(node, slot));
       if (this.closing !== undefined) await instance.end();
       this.checkOpen();
+      const isRestart = slot.instance !== undefined;
       slot.start(instance);
+      // Observers discard the node's history at a restart, so they must be notified before the first packet arrives.
+      if (isRestart) this.reportChange(node, 'restarted-without-state');
       await this.attach(node, instance);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
@@ -353,6 +390,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   private attach(node: number, instance: NodeInstance): Promise<void> {
+    this.nodeByAddress.set(instance.gossipAddress, node);
     this.socketLinks.attach(node, parseAddress(instance.gossipAddress, 'peer'));
     return instance.subscribe(this.observers.wantedKinds());
   }
@@ -367,6 +405,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       node,
       network: this,
       time,
+      previousAddress: slot.instance?.gossipAddress,
       data: this.directories.dataOf(slot.scenarioNode.name),
       peers: [...slot.neighbors].map((other) => this.addressOf(other, node)),
       links: socketLinks,
@@ -424,8 +463,77 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   private joinSlots(a: number, b: number): void {
-    this.slotOf(a).neighbors.add(b);
-    this.slotOf(b).neighbors.add(a);
+    for (const [node, other] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      this.slotOf(node).neighbors.add(other);
+      // The address is missing if the engine closed while the link was being opened.
+      const address = this.socketLinks.addressOf(other, node);
+      if (address !== undefined) this.nodeByAddress.set(formatAddress(address), other);
+    }
+  }
+
+  /** Returns the index of the node that a name or an address refers to, or undefined if there is no such node. */
+  private async findByAddress(text: string): Promise<number | undefined> {
+    const known = this.find(text) ?? this.nodeByAddress.get(text);
+    if (known !== undefined) return known;
+    try {
+      const address = parseAddress(text, 'peer');
+      const peer = { host: await resolveHost(address, { host: '0.0.0.0', port: 0, family: 4 }), port: address.port };
+      return this.nodeByAddress.get(formatAddress(peer)) ?? this.nodeOf(peer);
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Makes `other` a peer of `node` and links them if necessary. `other` discovers `node` from its first packet. */
+  private async addLinkedPeer(node: number, other: number): Promise<string> {
+    const slot = this.slotOf(node);
+    slot.checkState('up');
+    checkNewPeer(this, node, other);
+    if (!this.areLinked(node, other)) {
+      await this.openLink(node, other);
+      this.observers.onLinkChange(this.time.now, node, other, true);
+      this.markUnlisted(other, node);
+    }
+    await this.addPeer(node, other);
+    slot.unlisted.delete(other);
+    return this.addressOf(other, node);
+  }
+
+  /** Removes `other` from the peers of `node`, and closes their link unless `other` still has `node` as a peer. */
+  private async removeLinkedPeer(node: number, other: number): Promise<string> {
+    const slot = this.slotOf(node);
+    const instance = slot.requireUp();
+    if (!this.areLinked(node, other)) return this.gossipAddress(other) ?? instance.gossipAddress;
+    const address = this.addressOf(other, node);
+    await instance.removePeer(address);
+    this.markUnlisted(node, other);
+    await this.refreshUnlisted(other);
+    if (this.slotOf(other).unlisted.has(node)) await this.closeLink(node, other);
+    return address;
+  }
+
+  private markUnlisted(node: number, other: number): void {
+    this.slotOf(node).unlisted.add(other);
+    this.observers.onPeerUnlisted(this.time.now, node, other);
+  }
+
+  /**
+   * Updates `NodeSlot.unlisted` with the peers that a node has discovered since the last check. Call this method before
+   * pausing or crashing the node, because it cannot be queried afterward. A hung node keeps its last known state.
+   */
+  private async refreshUnlisted(node: number): Promise<void> {
+    const { unlisted, state } = this.slotOf(node);
+    if (unlisted.size === 0 || state !== 'up') return;
+    for (const address of await this.listPeers(node).catch(() => []))
+      unlisted.delete(this.nodeOf(parseAddress(address, 'peer')) ?? -1);
+  }
+
+  private async listPeers(node: number): Promise<readonly string[]> {
+    const instance = this.slotOf(node).requireUp();
+    return instance.listPeers?.() ?? instance.external?.record.peers().map(({ peer }) => formatAddress(peer)) ?? [];
   }
 
   /** Closes a link, then removes each node from the other's peers. Throws INVALID_STATE if the nodes are not linked. */
@@ -436,10 +544,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     this.socketLinks.unlink(a, b);
     slotA.neighbors.delete(b);
     slotB.neighbors.delete(a);
+    slotA.unlisted.delete(b);
+    slotB.unlisted.delete(a);
     this.observers.onLinkChange(this.time.now, a, b, false);
     await Promise.all([
-      slotA.runWhenUp((instance) => instance.removePeer(ofB)),
-      slotB.runWhenUp((instance) => instance.removePeer(ofA)),
+      slotA.runWhenUp((instance) => removeUnlinkedPeer(instance, ofB)),
+      slotB.runWhenUp((instance) => removeUnlinkedPeer(instance, ofA)),
     ]);
   }
 
@@ -479,6 +589,19 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       addressOf: (node) => socketLinks.nodeAddress(node),
     };
   }
+}
+
+/**
+ * Removes the peer at a closed link's address. A datagram that is still in the node's socket buffer makes the node
+ * rediscover the peer, so the removal is repeated after the node has read its socket.
+ */
+async function removeUnlinkedPeer(instance: NodeInstance, address: string): Promise<void> {
+  await instance.removePeer(address);
+  if (instance.external !== undefined) return;
+  // The event loop polls its sockets at least once between two immediates.
+  await setImmediate();
+  await setImmediate();
+  await instance.removePeer(address);
 }
 
 /** Options for removing directories. Retries are needed because logs may still be writing. */

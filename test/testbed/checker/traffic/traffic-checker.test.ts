@@ -20,12 +20,13 @@ class CheckerHarness {
   readonly checker: TrafficChecker;
 
   /** @param strict Requirements for which a single occurrence is a violation. */
-  constructor(strict: readonly string[] = []) {
+  constructor(strict: readonly string[] = [], { antiEntropy = 1_000, hasStorage = false } = {}) {
     this.checker = new TrafficChecker({
       usesMongering: true,
       usesStatusExchange: true,
       nameOf: (node) => `n${node}`,
-      settingsOf: () => ({ ...settings({}), gossips: true }),
+      settingsOf: () => ({ ...settings({ antiEntropy }), gossips: true }),
+      hasStorage,
       strict: new Set(strict),
     });
     for (const node of [NODE, NEIGHBOR, SOURCE]) this.checker.onNodeChange(-10_000, node, 'added');
@@ -126,6 +127,36 @@ test('TrafficChecker reports a node that keeps replying to Status packets from a
     harness.checker.stalled();
   }
   expect(harness.violated).toEqual(['G14']);
+});
+
+test('TrafficChecker expects Status packets (A1) from the far end of an added link only after a packet has arrived there', () => {
+  const isBlamed = (hasArrived: boolean): boolean => {
+    const harness = new CheckerHarness();
+    for (const other of [NEIGHBOR, SOURCE]) harness.checker.onPeerUnlisted(0, NODE, other);
+    if (hasArrived) harness.receives(status([]), NEIGHBOR, 0);
+    for (const at of [0, 60_000]) harness.checker.tick(at);
+    return harness.checker.violations.all.some(({ node }) => node === NODE);
+  };
+  expect([isBlamed(false), isBlamed(true)]).toEqual([false, true]);
+});
+
+test('TrafficChecker does not mistake frequent anti-entropy Status packets for replies (G14)', () => {
+  const harness = new CheckerHarness([], { antiEntropy: 50 });
+  for (let time = 0; time < 1_000; time += 50) {
+    harness.receives(status([]), NEIGHBOR, time);
+    harness.sends(status([]), NEIGHBOR, time + 10);
+  }
+  expect(harness.violated).toEqual([]);
+});
+
+test('TrafficChecker lets a restarted node report rumors that it has not received (G2) only if it has storage', () => {
+  const violationsFor = (hasStorage: boolean) => {
+    const harness = new CheckerHarness([], { hasStorage });
+    harness.checker.onNodeChange(0, NODE, 'restarted-without-state');
+    harness.sends(status([want('n2', 2)]), NEIGHBOR, 1);
+    return harness.violated;
+  };
+  expect([violationsFor(false), violationsFor(true)]).toEqual([['G2'], []]);
 });
 
 test("TrafficChecker reports a node that changes a rumor's text when forwarding it (I6), unless the rumor was corrupted in transit", () => {

@@ -345,6 +345,8 @@ class Node:
     async def add_peer(self, peer: Node | str) -> models.Peer:
         """Adds a peer, or marks a discovered peer as configured. Adding an existing peer is not an error.
 
+        In a network, the call also links the two nodes, and faults apply to the new link.
+
         Args:
             peer: A node, or its gossip address as ``host:port``.
 
@@ -360,6 +362,8 @@ class Node:
 
     async def remove_peer(self, peer: Node | models.Peer | str) -> None:
         """Removes a peer, if present. The node rediscovers the peer if the peer sends another packet.
+
+        In a network, the link between the two nodes is removed when neither has the other as a peer.
 
         Args:
             peer: A node, an element of ``peers()``, or a gossip address as ``host:port``.

@@ -125,6 +125,9 @@ class NodeServiceStub:
     If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
     effect. A node with a data directory keeps the peer across restarts.
 
+    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+    links the two nodes, and faults apply to the new link.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
@@ -138,7 +141,8 @@ class NodeServiceStub:
     """Removes a peer from the node.
 
     The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
-    again as a discovered peer.
+    again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
+    other as a peer.
 
     Errors:
 
@@ -402,6 +406,9 @@ class NodeServiceAsyncStub:
     If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
     effect. A node with a data directory keeps the peer across restarts.
 
+    In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+    links the two nodes, and faults apply to the new link.
+
     Errors:
 
     - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
@@ -415,7 +422,8 @@ class NodeServiceAsyncStub:
     """Removes a peer from the node.
 
     The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
-    again as a discovered peer.
+    again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
+    other as a peer.
 
     Errors:
 
@@ -689,6 +697,9 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
         effect. A node with a data directory keeps the peer across restarts.
 
+        In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
+        links the two nodes, and faults apply to the new link.
+
         Errors:
 
         - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
@@ -704,7 +715,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Removes a peer from the node.
 
         The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
-        again as a discovered peer.
+        again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
+        other as a peer.
 
         Errors:
 

@@ -123,18 +123,16 @@ export class RunAttachment {
   }
 
   /**
-   * Adds the current neighbors as peers and removes former neighbors. A paused or down node is updated when it comes
-   * back up.
+   * Adds new neighbors as peers and removes former neighbors. A neighbor that a client has removed from the peers is
+   * not added again. A paused or down node is updated when it comes back up.
    */
   async updatePeers(node: UdpNode): Promise<void> {
     const addresses = this.links.neighbors.map(({ peer }) => formatAddress(peer));
     const neighbors = await Promise.all(addresses.map((address) => node.resolve(address)));
     if (this.state !== 'up' || node.closing.aborted) return;
-    const known = node.query((core) => core.listPeers());
     for (const peer of this.peers) if (!neighbors.includes(peer)) node.command((core) => core.removePeer(peer));
+    for (const peer of neighbors) if (!this.peers.includes(peer)) node.command((core) => core.addPeer(peer));
     this.peers = neighbors;
-    for (const peer of neighbors)
-      if (!known.some((each) => each.peer === peer && each.configured)) node.command((core) => core.addPeer(peer));
   }
 
   async end(): Promise<void> {

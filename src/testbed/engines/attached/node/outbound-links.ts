@@ -74,9 +74,9 @@ export class OutboundLinks {
   private links: ReadonlyMap<string, Link> = new Map();
   private unknownAddresses: readonly string[] = [];
   /**
-   * The status of each address (ip:port), which is consulted only if no current link leads there. A user can add a peer
-   * that the topology does not link. Traffic between such peers bypasses the faults, as it does in the engines with a
-   * proxy.
+   * The status of each address (ip:port), which is consulted only if no current link leads there. A client that calls
+   * the node directly instead of through the network server can add a peer without a link. Traffic between such peers
+   * bypasses the faults.
    *
    * - `greeted`: this node has sent a greeting to the address and has received nothing yet.
    * - `accepted`: a node of this run has sent a greeting or replied from the address.
