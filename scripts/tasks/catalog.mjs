@@ -37,6 +37,12 @@ const CHECKS = {
     usage: '[--seeds=1000 | --seed=N]',
     script: 'scripts/verify/simulation.mjs',
   },
+  engines: {
+    summary: 'Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.',
+    duration: 'minutes',
+    usage: '[--seeds=200 | --seed=N]',
+    script: 'scripts/verify/engines.mjs',
+  },
   determinism: {
     summary: 'Checks that 1,000 seeded networks produce the same digests on Node 20, Node 22 and Chromium.',
     duration: 'minutes',

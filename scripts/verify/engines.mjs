@@ -1,0 +1,15 @@
+// Runs the differential test of the engines with more seeds than `make test`, or replays one seed.
+//
+//   node scripts/verify/engines.mjs [--seeds=200 | --seed=7]
+import { parseArgs } from 'node:util';
+import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { runVitest } from '../lib/run-step.mjs';
+
+const { values } = parseArgs({ options: { seeds: { type: 'string', default: '200' }, seed: { type: 'string' } } });
+
+runVitest(
+  ['--project=e2e', '--reporter=verbose', '--maxConcurrency=4', 'test/e2e/engine-parity.test.ts'],
+  values.seed === undefined
+    ? { PEERSTER_SEEDS: requirePositiveInteger('--seeds', values.seeds) }
+    : { PEERSTER_SEED: requirePositiveInteger('--seed', values.seed) },
+);
