@@ -193,9 +193,9 @@ func (n *Node) Send(ctx context.Context, text string) (*pb.SendMessageResponse, 
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text})
 }
 
-// SendPrivate sends text to the node named destination. Delivery is not acknowledged, so the message can be lost.
+// SendPrivate sends text to the node named destination. It does not wait for delivery, and the message can be lost.
 //
-// SendPrivate fails with reason NO_ROUTE if this node has not yet received a packet from the destination.
+// SendPrivate fails with reason NO_ROUTE if this node cannot find a route to the destination.
 func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.SendMessageResponse, error) {
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text, Destination: destination})
 }

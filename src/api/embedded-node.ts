@@ -10,6 +10,7 @@ import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
 import type { LogEntry, LogEntryKind, MessageLog } from '../core/rumors/log.js';
+import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
@@ -179,6 +180,7 @@ export class EmbeddedNode implements AsyncDisposable {
   send(text: string, { to }: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
       await this.udp.ready();
+      if (to !== undefined) await awaitRoute(this.udp, { text, destination: to });
       const { entry, position } = this.udp.command((node) =>
         to === undefined ? node.publish(text) : node.services.sendPrivate(text, to),
       );

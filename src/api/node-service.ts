@@ -10,6 +10,7 @@ import type {
   SendMessageResponse,
   ShutdownResponse,
 } from '../gen/peerster/v1/node.js';
+import { awaitRoute } from '../node/control/await-route.js';
 import { awaitChange, type WaitOptions } from '../node/control/change-notifier.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../node/control/node-control.js';
@@ -162,6 +163,7 @@ class MessageSender {
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
     await control.ready(signal);
+    if (destination !== '') await awaitRoute(control, message, signal);
     const { entry, position } = control.command((node) => {
       const publish = (): PositionedEntry =>
         destination === '' ? node.publish(text) : node.services.sendPrivate(text, destination);
@@ -182,7 +184,7 @@ class MessageSender {
 
 /**
  * Validates `min_replicas`. Throws TOO_FEW_PEERS if the node has too few neighbors, and INVALID_REQUEST for simple and
- * private messages, which are not acknowledged.
+ * private messages, which are not replicated.
  */
 function checkMinReplicas(control: NodeControl, { minReplicas, destination }: SendMessageRequest): void {
   const { simple, neighbors } = control.query((node) => node);

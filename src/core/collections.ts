@@ -30,6 +30,12 @@ export function appendItem<T>(list: readonly T[], item: T): T[] {
   return own;
 }
 
+/** Sets a map entry, and evicts the oldest entry if the map then has more than `maxSize` entries. */
+export function setBounded<K, V>(map: Map<K, V>, key: K, value: V, maxSize: number): void {
+  map.set(key, value);
+  if (map.size > maxSize) map.delete(map.keys().next().value as K);
+}
+
 /**
  * A value that can be stored in a `LinkedMap`. Initialize `previous` and `next` to undefined; the map maintains them.
  */

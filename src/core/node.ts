@@ -34,6 +34,7 @@ import {
   Capability,
   type Dialect,
   type Packet,
+  type RouteControlPacket,
   type Status,
   type Want,
   want,
@@ -56,6 +57,7 @@ import { RumorStore, type WithheldOrigin } from './rumors/rumor-store.js';
 import { SequenceRecovery } from './rumors/sequence-recovery.js';
 import { RumorSigner, type SigningOptions } from './rumors/signatures.js';
 import { LocalVersionVector } from './rumors/version-vector.js';
+import { RouteDiscovery } from './unicast/route-discovery.js';
 import { RouteRumorTimer, type RoutingTable } from './unicast/routing-table.js';
 
 export type { PeerInfo } from './peers/peers.js';
@@ -89,6 +91,7 @@ export class Node {
   private readonly simpleMode: SimpleMode | undefined;
   private rumorReceiver: RumorReceiver | undefined = undefined;
   private unicastServices: UnicastServices | undefined = undefined;
+  private routeDiscovery: RouteDiscovery | undefined = undefined;
   private routeRumors: RouteRumorTimer | undefined = undefined;
   private readonly strategyFactory: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
@@ -225,13 +228,15 @@ export class Node {
       case 'private':
       case 'dataRequest':
       case 'dataReply':
-      case 'searchRequest':
       case 'searchReply':
+        if (packet.route !== undefined) this.onRouteRepairUsed(from);
+        return this.services.receive(packet, from);
+      case 'searchRequest':
         return this.services.receive(packet, from);
       case 'routeRequest':
       case 'routeReply':
       case 'routeAck':
-        return;
+        return this.receiveRouteControl(packet, from);
     }
   }
 
@@ -436,8 +441,29 @@ export class Node {
 
   /** The services for private messages, search and file sharing, which are created on first access. */
   get services(): UnicastServices {
-    this.unicastServices ??= new UnicastServices(this.parts, this.routes, this.fileHost, this.simple);
+    this.unicastServices ??= new UnicastServices(this.parts, this.routes, this.discovery, this.fileHost, this.simple);
     return this.unicastServices;
+  }
+
+  /** Route discovery is separate from `services` because a flood reaches many nodes that need nothing else. */
+  private get discovery(): RouteDiscovery {
+    this.routeDiscovery ??= new RouteDiscovery(this.parts);
+    return this.routeDiscovery;
+  }
+
+  private receiveRouteControl(packet: RouteControlPacket, from: Peer): void {
+    if (this.settings.extensions === 0) return this.drop('unknown-kind', from);
+    this.onRouteRepairUsed(from);
+    if (packet.kind === 'routeAck') return this.unicastServices?.router.onAck(packet, from);
+    const reason =
+      packet.kind === 'routeRequest' ? this.discovery.onRequest(packet, from) : this.discovery.onReply(packet, from);
+    if (reason !== undefined) this.drop(reason, from);
+  }
+
+  /** Records that a peer supports route repair, and validates its address so that it can be part of a path. */
+  private onRouteRepairUsed(peer: Peer): void {
+    this.parts.peers.addCapability(peer, Capability.bundles | Capability.routes);
+    this.challenge(peer);
   }
 
   /**
@@ -463,6 +489,9 @@ export class Node {
     if (deferred !== undefined) this.strategy.onStatus(deferred, from);
     peers.updateFromStatus(status, from);
     this.checkAddress(status, from);
+    if ((status.capabilities & Capability.query) !== 0 && this.settings.extensions !== 0)
+      this.parts.outbox.send(this.parts.vector.withEntries([]), from);
+    this.routeDiscovery?.onStatus(from);
     this.compare(status, from);
   }
 
@@ -495,9 +524,15 @@ export class Node {
    * and supports extensions, also sends it a challenge.
    */
   private checkAddress(status: Status, from: Peer): void {
-    const { peers, outbox, vector } = this.parts;
+    const { outbox, vector } = this.parts;
     if (status.challenge !== undefined && vector.capabilities !== 0)
       outbox.send(this.challengeResponseFor(status), from);
+    this.challenge(from);
+  }
+
+  /** Sends an address challenge to a peer if it is unvalidated and supports extensions. */
+  private challenge(from: Peer): void {
+    const { peers, outbox, vector } = this.parts;
     const challenge =
       peers.isUnvalidated(from) && peers.hasCapability(from, Capability.bundles) ? peers.challengeFor(from) : undefined;
     if (challenge !== undefined) outbox.send(addressValidationStatus(challenge, undefined, vector.capabilities), from);
@@ -642,7 +677,7 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
 /**
  * Returns whether a packet is a request that this node's user initiated. Such requests are exempt from the
  * amplification limit. A packet that forges this node's name cannot exploit the exemption, because
- * `UnicastServices.forward` does not send it to unvalidated peers.
+ * `RouteRepair.forward` does not send it to unvalidated peers.
  */
 function isOwnRequest(name: string, packet: Packet): boolean {
   return (

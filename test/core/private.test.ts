@@ -40,7 +40,7 @@ describe('sending private messages', () => {
     const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(() => node.run((core) => core.services.sendPrivate('hi', 'Absent'))).toThrow(
-      'no route to "Absent": no packet from that node has been received yet',
+      'no route to "Absent": no node with that name was found',
     );
     expect(node.takeEvents('client').map(({ destination }) => destination)).toEqual(['Ann', 'Absent']);
   });

@@ -286,12 +286,12 @@ export const CORE = [
   [
     'private-message-is-delivered-to-relay',
     'node/unicast-services.ts',
-    'if (packet.destination !== this.parts.context.name) return this.forward(packet);',
+    'if (packet.destination !== this.parts.context.name) return this.router.forward(packet, from);',
     '',
   ],
   [
     'forwarding-drops-are-not-counted',
-    'node/unicast-services.ts',
+    'unicast/route-repair.ts',
     "return typeof hopOrReason === 'string' ? hopOrReason : undefined;",
     'return void hopOrReason;',
   ],

@@ -626,7 +626,7 @@ func (x *VersionVectorEntry) GetEpoch() uint32 {
 type PacketCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-	// `search_request` or `search_reply`.
+	// `search_request`, `search_reply`, `route_request`, `route_reply` or `route_ack`.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The number of datagrams that were received and successfully decoded.
 	PacketsIn uint64 `protobuf:"varint,2,opt,name=packets_in,json=packetsIn,proto3" json:"packets_in,omitempty"`

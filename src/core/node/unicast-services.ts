@@ -1,5 +1,5 @@
 // Wires up the services that address nodes by name (private messages, search and file sharing) and dispatches their
-// packets. Packets for other nodes are forwarded hop by hop through the `Router`.
+// packets. Packets for other nodes are forwarded hop by hop by `RouteRepair`.
 
 import type { NodeComponents } from '../dissemination/dissemination.js';
 import type { LocalFile } from '../files/catalog.js';
@@ -8,21 +8,21 @@ import { FileSharing } from '../files/files.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
-import { LIMITS } from '../protocol/limits.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
 import { validateMessageText } from '../protocol/validation.js';
 import type { PositionedEntry } from '../rumors/log.js';
 import { SearchFlooder, SearchRequestHandler } from '../search/search-requests.js';
 import { MatchIndex, SearchManager } from '../search/searches.js';
 import { PrivateMessenger } from '../unicast/private-messages.js';
-import { Router } from '../unicast/router.js';
+import type { RouteDiscovery } from '../unicast/route-discovery.js';
+import { RouteRepair } from '../unicast/route-repair.js';
 import type { RoutingTable } from '../unicast/routing-table.js';
 
 /** The private message, search and file services of one node. Created on first use, because most nodes only gossip. */
 export class UnicastServices {
   /** Index of search results, which downloads use to find sources. */
   readonly matchIndex = new MatchIndex();
-  private readonly router: Router;
+  readonly router: RouteRepair;
   private readonly privateMessages: PrivateMessenger;
   private readonly ownSearches: SearchManager;
   private readonly searchRequestHandler: SearchRequestHandler;
@@ -32,19 +32,29 @@ export class UnicastServices {
   constructor(
     private readonly parts: NodeComponents,
     private readonly routes: RoutingTable,
+    discovery: RouteDiscovery,
     private readonly fileHost: ((name: string) => FileHost) | undefined,
     private readonly isSimple: boolean,
   ) {
     const { context, settings, peers, rumors } = parts;
     const flood = new SearchFlooder(context, peers);
-    this.router = new Router(context, routes, peers, Math.max(settings.hopLimit, LIMITS.hops));
+    this.router = new RouteRepair(parts, routes, discovery);
     this.privateMessages = new PrivateMessenger(context, settings, this.router, rumors.log);
     this.ownSearches = new SearchManager(context, settings, flood, this.matchIndex);
     this.searchRequestHandler = new SearchRequestHandler(context, settings, this.router, flood, this, peers);
   }
 
   /**
-   * Sends a private message to one node.
+   * Starts discovering a route to a name that a user typed. Returns false if a route exists or no neighbor can help.
+   * Otherwise, `onEnd` is called in the middle of a later step, so it must not call back into the node.
+   */
+  findRoute(destination: string, onEnd: () => void): boolean {
+    const [resolved = destination] = this.routes.resolveDestinations([destination]);
+    return !this.isSimple && !this.router.hasRoute(resolved) && this.router.findRoute(resolved, onEnd);
+  }
+
+  /**
+   * Sends a private message to one node. Call `findRoute` first if the node may have no route to the destination.
    *
    * @returns The new log entry and its position.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or NO_ROUTE, or DISK_FAILED if the disk is full.
@@ -99,7 +109,8 @@ export class UnicastServices {
       return 'no-route';
     }
     if (packet.kind === 'searchRequest') return this.searchRequestHandler.receive(packet, from);
-    if (packet.destination !== this.parts.context.name) return this.forward(packet);
+    if (packet.destination !== this.parts.context.name) return this.router.forward(packet, from);
+    this.router.acknowledge(packet, from);
     switch (packet.kind) {
       case 'private':
         return this.privateMessages.receive(packet, from);
@@ -133,18 +144,5 @@ export class UnicastServices {
   private receiveData(packet: DataRequest | DataReply, from: Peer): DropReason | undefined {
     if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-found' : 'unsolicited';
     return this.fileSharing.receive(packet, from);
-  }
-
-  /**
-   * Forwards a packet toward its destination. A packet that names this node as its origin is never forwarded to an
-   * unvalidated peer. It would be mistaken for a request from this node's user and would bypass the amplification
-   * limit.
-   */
-  private forward(packet: UnicastPacket): DropReason | undefined {
-    const { context, peers } = this.parts;
-    const nextHop = this.routes.nextHop(packet.destination);
-    if (packet.origin === context.name && nextHop !== undefined && peers.isUnvalidated(nextHop)) return 'duplicate';
-    const hopOrReason = this.router.send(packet);
-    return typeof hopOrReason === 'string' ? hopOrReason : undefined;
   }
 }

@@ -487,4 +487,4 @@ const NO_GOSSIP = 64;
 const WANTS_NAME = 128;
 const CAPABILITIES_SHIFT = 8;
 /** The capability bits that are stored. This implementation does not use the higher bits. */
-const CAPABILITIES_MASK = 0x7f_ffff;
+const CAPABILITIES_MASK = 0x7f_ffff & ~Capability.query;

@@ -30,7 +30,10 @@ export interface GuardedOutbox extends Outbox {
   send(packet: Packet, to: Peer): boolean;
 }
 
-/** Routes packets toward their destination. `send` returns the next hop, or the reason why the packet was dropped. */
+/**
+ * Routes packets toward their destination. `send` returns the next hop, a placeholder if the packet is held until a
+ * route is found, or the reason why the packet was dropped.
+ */
 export interface PacketRouter {
   send(packet: UnicastPacket): Peer | DropReason;
 }

@@ -107,6 +107,26 @@ export const LIMITS = {
    * bytes. The oldest route is evicted first.
    */
   returnRoutes: 4_096,
+  /**
+   * Maximum number of unicast packets that a node holds for route repair. Half are reserved for the node's own private
+   * messages. Further packets are sent once, without an acknowledgment.
+   */
+  heldPackets: 1_024,
+  /** Maximum total size of the unicast packets that a node holds for route repair, in bytes. */
+  heldPacketBytes: 2_097_152,
+  /** Maximum number of concurrent route discoveries. Half are reserved for packets that the node itself creates. */
+  routeDiscoveries: 256,
+  /**
+   * Maximum number of route requests, of discovered routes, and of relayed packets awaiting an acknowledgment that a
+   * node stores. The oldest entry is evicted first.
+   */
+  routePaths: 4_096,
+  /** Maximum number of new route requests per second that a node accepts from each validated peer. */
+  routeRequestRate: 200,
+  /** Maximum number of new route requests per second that a node accepts from all unvalidated peers together. */
+  unvalidatedRouteRequestRate: 4,
+  /** Maximum number of datagrams per second that a node sends to flood route requests. */
+  routeFloodRate: 4_096,
   /** Maximum number of searches that a node keeps, including ended searches that still accept late replies. */
   searches: 64,
   /**

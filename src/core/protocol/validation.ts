@@ -45,7 +45,8 @@ function hasValidBounds({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
 }
 
-function isValidName(name: string): boolean {
+/** Returns whether a name may appear in a packet. */
+export function isValidName(name: string): boolean {
   return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
 }
 

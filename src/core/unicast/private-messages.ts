@@ -1,5 +1,5 @@
-// Private messages (docs/reference/protocol.md, M). A private message is routed hop by hop to one node, and is neither
-// acknowledged nor retransmitted. The sender and the recipient both append the message to their logs.
+// Private messages (docs/reference/protocol.md, M). A private message is routed hop by hop to one node. Between
+// Peerster nodes, route repair retransmits it. The sender and the recipient both append the message to their logs.
 
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
@@ -73,15 +73,15 @@ function noRoute(destination: string, ownName: string): PeersterError {
   const reason =
     destination === ownName
       ? 'the destination is this node'
-      : 'no packet from that node has been received yet; wait until it publishes a message or takes part in a search, or start it with -rtimer';
+      : 'no node with that name was found within the hop limit; check the name and that the node is connected (a course node must first publish a message or run with -rtimer)';
   return new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination });
 }
 
 /**
- * Detects private messages that the network has duplicated. Only Peerster nodes assign IDs, so messages with ID 0 are
- * never treated as duplicates.
+ * Detects private messages that were retransmitted or duplicated. Only Peerster nodes assign IDs, so messages with ID 0
+ * are never treated as duplicates.
  */
-class DuplicateFilter {
+export class DuplicateFilter {
   private readonly seen = new Set<number>();
 
   /** Returns whether a message was received recently, and records the message if it was not. */

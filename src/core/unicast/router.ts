@@ -1,4 +1,4 @@
-// Forwards unicast packets (private messages, data requests, data replies and search replies) to their next hop. The
+// Sends unicast packets (private messages, data requests, data replies and search replies) to a given next hop. The
 // router enforces the hop limit and removes the extensions that the next hop does not support.
 
 import type { Context, Peer } from '../protocol/context.js';
@@ -15,10 +15,6 @@ import {
   type UnicastPacket,
 } from '../protocol/packet.js';
 
-interface NextHops {
-  nextHop(destination: string): Peer | undefined;
-}
-
 interface PeerCapabilities {
   hasCapability(peer: Peer, capability: number): boolean;
 }
@@ -30,7 +26,6 @@ interface PeerCapabilities {
 export class Router {
   constructor(
     private readonly context: Context,
-    private readonly nextHops: NextHops,
     private readonly peers: PeerCapabilities,
     /**
      * Cap on the hop limit of forwarded packets. Without it, a packet could make four billion hops in a forged routing
@@ -39,36 +34,41 @@ export class Router {
     private readonly maxHops: number,
   ) {}
 
-  hasRoute(destination: string): boolean {
-    return this.nextHops.nextHop(destination) !== undefined;
-  }
-
-  /** Sends a packet toward its destination. Returns the next hop, or the reason why the packet was dropped. */
-  send(packet: UnicastPacket): Peer | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'> {
+  /**
+   * Sends a packet to its next hop. Returns the next hop, or the reason why the packet was dropped. `ackId` and `path`
+   * are the fields of the packet's `RouteHeader`, which is omitted if both are 0.
+   */
+  send(
+    packet: UnicastPacket,
+    nextHop: Peer | undefined,
+    ackId = 0,
+    path = 0,
+  ): Peer | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'> {
     if (packet.hopLimit <= 0) return 'hop-limit';
-    const nextHop = this.nextHops.nextHop(packet.destination);
     if (nextHop === undefined) return 'no-route';
-    if (hasMore(packet) && !this.peers.hasCapability(nextHop, Capability.bundles)) return this.sendOneByOne(packet);
+    if (hasMore(packet) && !this.peers.hasCapability(nextHop, Capability.bundles))
+      return this.sendOneByOne(packet, nextHop);
     const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.maxHops) - 1, nextHop);
     if (isEmptied(packet, copy)) return 'no-route';
-    return this.context.outbox.send(copy, nextHop) ? nextHop : 'busy';
+    const hasHeader = (ackId !== 0 || path !== 0) && this.peers.hasCapability(nextHop, Capability.routes);
+    return this.context.outbox.send(hasHeader ? { ...copy, route: { ackId, path } } : copy, nextHop) ? nextHop : 'busy';
   }
 
   /**
    * Sends one packet per block, for a next hop that does not support multi-block packets. Blocks beyond the protocol
    * limit are discarded.
    */
-  private sendOneByOne(packet: DataRequest | DataReply): ReturnType<Router['send']> {
+  private sendOneByOne(packet: DataRequest | DataReply, nextHop: Peer): ReturnType<Router['send']> {
     const { origin, destination, hopLimit, hashValue } = packet;
     if (packet.kind === 'dataRequest') {
-      const hopOrReason = this.send(dataRequest(origin, destination, hopLimit, hashValue));
+      const hopOrReason = this.send(dataRequest(origin, destination, hopLimit, hashValue), nextHop);
       for (const each of packet.more.slice(0, LIMITS.blocksPerRequest - 1))
-        this.send(dataRequest(origin, destination, hopLimit, each));
+        this.send(dataRequest(origin, destination, hopLimit, each), nextHop);
       return hopOrReason;
     }
-    const hopOrReason = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data));
+    const hopOrReason = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data), nextHop);
     for (const block of packet.more.slice(0, LIMITS.blocksPerReply - 1))
-      this.send(dataReply(origin, destination, hopLimit, block.hashValue, block.data));
+      this.send(dataReply(origin, destination, hopLimit, block.hashValue, block.data), nextHop);
     return hopOrReason;
   }
 

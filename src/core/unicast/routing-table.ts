@@ -3,15 +3,18 @@
 //
 // The next hop to a node is the neighbor that delivered the node's newest rumor. If no rumor has established a route,
 // the table falls back to a return route, which is learned from the node's other packets. Return routes let replies
-// reach nodes that have never published.
+// reach nodes that have never published. A route that route repair has discovered takes precedence over both, until a
+// newer rumor arrives.
 //
 // Invariants:
-// 1. A route that was learned from a rumor is replaced only by a newer rumor.
+// 1. A route that was learned from a rumor is replaced only by a newer rumor, or after it has failed.
 // 2. The table has no route to the node itself.
 //
-// Routes learned from rumors cannot form loops. A node forwards a rumor only after accepting it, so each next hop has a
-// route that is either newer, or equally new and established earlier.
+// Routes learned from rumors form no loops as long as every node keeps its state. A node forwards a rumor only after
+// accepting it, so each next hop has a route that is either newer, or equally new and established earlier. A node that
+// has lost its state can relearn a rumor from a neighbor that routes through it. route-repair.ts detects such loops.
 
+import { setBounded } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { findEquivalentName } from '../protocol/names.js';
@@ -39,6 +42,8 @@ interface RoutingEntries {
 
 interface NeighborSet {
   has(peer: Peer): boolean;
+  /** Returns the neighbor's new address if it has moved, and `peer` otherwise. */
+  currentAddress(peer: Peer): Peer;
 }
 
 export interface Route {
@@ -51,6 +56,8 @@ export interface Route {
 /** Maps node names to the neighbor through which each node is reached. */
 export class RoutingTable {
   private returnRoutes: ReturnRoutes | undefined = undefined;
+  /** The routes that route repair has discovered, by destination. */
+  private discovered: Map<string, { readonly nextHop: Peer; readonly path: number }> | undefined = undefined;
 
   /**
    * @param returnRouteTimeoutMs Idle time after which a route that was learned from packets other than rumors may move
@@ -91,9 +98,27 @@ export class RoutingTable {
     this.returnRoutes.learn(origin, from, this.context.now);
   }
 
+  /** Records the first hop and the ID of a path that route repair has discovered. */
+  learnDiscovered(destination: string, nextHop: Peer, path: number): void {
+    this.discovered ??= new Map();
+    setBounded(this.discovered, destination, { nextHop, path }, LIMITS.routePaths);
+  }
+
+  forgetDiscovered(destination: string): void {
+    this.discovered?.delete(destination);
+  }
+
+  /** Returns the ID of the discovered path that starts at `nextHop(destination)`, or 0 if the route is not such a path. */
+  pathTo(destination: string): number {
+    const route = this.discovered?.get(destination);
+    return route !== undefined && this.neighbors.has(route.nextHop) ? route.path : 0;
+  }
+
   /** Returns the next hop, or undefined if no route is known or the next hop is no longer a neighbor. */
   nextHop(destination: string): Peer | undefined {
-    return this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
+    if (this.pathTo(destination) !== 0) return this.discovered?.get(destination)?.nextHop;
+    const learned = this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
+    return learned && this.neighbors.currentAddress(learned);
   }
 
   /**
@@ -111,13 +136,16 @@ export class RoutingTable {
    */
   list(): readonly Route[] {
     const routes: Route[] = [];
-    for (const { name, nextHop, freshness } of this.entries.origins)
-      if (nextHop !== undefined && this.neighbors.has(nextHop))
-        routes.push({ destination: name, nextHop, id: Math.ceil(freshness / 2) });
-    for (const destination of this.returnRoutes?.destinations ?? []) {
-      const nextHop = this.returnRoutes?.nextHop(destination);
-      if (nextHop !== undefined && this.nextHopByRumor(destination) === undefined)
-        routes.push({ destination, nextHop, id: 0 });
+    const isByRumor = (name: string) => this.pathTo(name) === 0 && this.nextHopByRumor(name) !== undefined;
+    for (const { name, freshness } of this.entries.origins)
+      if (isByRumor(name))
+        routes.push({ destination: name, nextHop: this.nextHop(name) as Peer, id: Math.ceil(freshness / 2) });
+    for (const destination of new Set([
+      ...(this.returnRoutes?.destinations ?? []),
+      ...(this.discovered?.keys() ?? []),
+    ])) {
+      const nextHop = this.nextHop(destination);
+      if (nextHop !== undefined && !isByRumor(destination)) routes.push({ destination, nextHop, id: 0 });
     }
     return routes;
   }
@@ -131,6 +159,7 @@ export class RoutingTable {
     if (freshness <= entry.freshness || entry.name === this.context.name) return;
     entry.nextHop = from;
     entry.freshness = freshness;
+    this.forgetDiscovered(entry.name);
     if (this.context.outbox.wants('route')) this.context.outbox.emit({ kind: 'route', rumor, nextHop: from });
   }
 }
@@ -176,8 +205,7 @@ class ReturnRoutes {
   }
 
   private add(origin: string, route: ReturnRoute): void {
-    this.routes.set(origin, route);
-    if (this.routes.size > LIMITS.returnRoutes) this.routes.delete(this.routes.keys().next().value as string);
+    setBounded(this.routes, origin, route, LIMITS.returnRoutes);
   }
 }
 

@@ -12,14 +12,14 @@ import type { Logger } from './logger.js';
  * level, because they reveal forged rumors, which are logged as warnings.
  */
 export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
-  const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped'];
+  const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair'];
   if (logger.isEnabled('info')) kinds.push('peer-discovered', 'peer-removed');
   return new Set(kinds);
 }
 
 /** Returns an event listener that logs the event kinds from `loggedEventKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
-  const counts = { collision: 0, 'name-conflict': 0 };
+  const counts = { collision: 0, 'name-conflict': 0, undelivered: 0 };
   const signatureWarnings = new SignatureWarnings(logger, now);
   return (event) => {
     if (event.kind === 'peer-discovered') logger.log('info', 'discovered a peer', { peer: formatAddress(event.peer) });
@@ -29,6 +29,15 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
       if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFields(event));
     } else if (event.kind === 'forked') logger.log('warn', forkWarning(event), { peer: formatAddress(event.from) });
     else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
+    else if (event.kind === 'route-repair') {
+      const { destination, step } = event;
+      if (step !== 'undelivered') logger.log('debug', 'route repair', { destination, step });
+      else if (isPowerOfTwo(++counts.undelivered))
+        logger.log('warn', 'gave up on a private message: the destination did not acknowledge it', {
+          destination,
+          count: counts.undelivered,
+        });
+    }
     // Log only the 1st, 2nd, 4th, 8th, … occurrence so that the sender cannot flood the log.
     else if ((event.kind === 'collision' || event.kind === 'name-conflict') && isPowerOfTwo(++counts[event.kind]))
       logger.log('warn', WARNINGS[event.kind], rumorFields(event, counts[event.kind]));

@@ -448,13 +448,14 @@ function recordCommands(
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
   const service = createService(({ text, destination, minReplicas }) => {
-    if (destination !== '') history.omit(`a private message from ${node}`);
-    else if (minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
+    if (destination === '' && minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
   });
   const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
     // A replay cannot reproduce `min_replicas`, which makes the node send extra packets even before it publishes the
     // message.
     if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
+    // Even a private message that fails sends packets, because the node searches for a route.
+    if (request.destination !== '') history.omit(`a private message from ${node}`);
     return service.sendMessage(request, call) as Promise<SendMessageResponse>;
   };
   return { ...service, sendMessage, ...Object.fromEntries(UNREPLAYABLE_METHODS.map((name) => [name, omitted(name)])) };

@@ -224,17 +224,18 @@ export function createNetworkApi(networks: NetworkRegistry, shutdownSignal: Abor
   );
   return [
     ...bindService(NetworkServiceDefinition, createNetworkService(networks)),
-    ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRouteDiscovery(method, networks) : method)),
+    ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRouteAnnouncement(method, networks) : method)),
   ];
 }
 
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/${NodeServiceDefinition.methods.sendMessage.name}`;
 
 /**
- * Wraps SendMessage to discover routes. If the sender of a private message has no rumor from the destination yet, the
- * destination is asked to announce a route. The call waits for the route until shortly before its deadline.
+ * Wraps SendMessage for networks in which some nodes cannot discover routes. If the sender of a private message has no
+ * rumor from the destination yet, the destination is asked to announce a route. The call waits for the route until
+ * shortly before its deadline.
  */
-function withRouteDiscovery(method: RpcMethod, networks: NetworkRegistry): RpcMethod {
+function withRouteAnnouncement(method: RpcMethod, networks: NetworkRegistry): RpcMethod {
   return {
     ...method,
     async *call(requests, context) {
@@ -258,11 +259,20 @@ function destinationOf(request: Uint8Array): string {
 /** Maximum time to wait for a route, in milliseconds of network time. */
 const ROUTE_TIMEOUT_MS = 60_000;
 
+/** Returns whether every node of a network supports route discovery. */
+function canDiscoverRoutes({ engine, settings, network }: HostedNetwork): boolean {
+  return (
+    settings.extensions !== 0 &&
+    network.scenario.nodes.every((node) => node.settings?.extensions !== 0) &&
+    engine.names.every((_, node) => engine.externalNode?.(node) === undefined)
+  );
+}
+
 async function awaitRoute({ hosted, node }: FoundNode, destination: string, call: CallContext): Promise<void> {
   const { engine, nodeRoutes } = hosted;
   const to = engine.find(destination);
   if (to === undefined || to === node || engine.state(to) !== 'up' || engine.state(node) !== 'up') return;
-  if (engine.nextId(node, destination) > 1) return;
+  if (engine.nextId(node, destination) > 1 || canDiscoverRoutes(hosted)) return;
   const deadline = new AbortController();
   const cancelTimer = scheduleBeforeDeadline(call, () => deadline.abort());
   const signal = AbortSignal.any([call.signal, deadline.signal, hosted.closing]);
@@ -283,7 +293,7 @@ async function awaitRoute({ hosted, node }: FoundNode, destination: string, call
       timeout: toDuration(ROUTE_TIMEOUT_MS),
     });
   } catch {
-    // Route discovery failed or timed out. SendMessage then reports the missing route.
+    // The announcement failed or timed out. SendMessage then reports the missing route.
   } finally {
     cancelTimer();
   }

@@ -182,5 +182,8 @@ export class PacketFuzzer {
 export function respondToChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;
-  return encode(addressValidationStatus(undefined, packet.challenge, Capability.bundles | Capability.trees), 'course');
+  return encode(
+    addressValidationStatus(undefined, packet.challenge, Capability.bundles | Capability.trees | Capability.routes),
+    'course',
+  );
 }

@@ -499,7 +499,7 @@ export interface VersionVectorEntry {
 export interface PacketCount {
   /**
    * The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-   * `search_request` or `search_reply`.
+   * `search_request`, `search_reply`, `route_request`, `route_reply` or `route_ack`.
    */
   kind: string;
   /** The number of datagrams that were received and successfully decoded. */
@@ -7818,8 +7818,10 @@ export const NodeServiceDefinition = {
      * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
      * waits until that many nodes have the message.
      *
-     * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
-     * and no route exists yet, the call waits for a route until its deadline.
+     * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
+     * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+     * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
+     * the call waits for that route until its deadline.
      *
      * Errors:
      *
@@ -7984,8 +7986,8 @@ export const NodeServiceDefinition = {
     /**
      * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
      *
-     * Use this method to let a node receive private messages before it has published anything. To announce routes
-     * periodically, start the node with `-rtimer`.
+     * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
+     * routes periodically, start the node with `-rtimer`.
      *
      * Errors:
      *
@@ -8167,8 +8169,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
    * waits until that many nodes have the message.
    *
-   * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
-   * and no route exists yet, the call waits for a route until its deadline.
+   * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
+   * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+   * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
+   * the call waits for that route until its deadline.
    *
    * Errors:
    *
@@ -8291,8 +8295,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
    *
-   * Use this method to let a node receive private messages before it has published anything. To announce routes
-   * periodically, start the node with `-rtimer`.
+   * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
+   * routes periodically, start the node with `-rtimer`.
    *
    * Errors:
    *
@@ -8427,8 +8431,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
    * waits until that many nodes have the message.
    *
-   * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
-   * and no route exists yet, the call waits for a route until its deadline.
+   * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
+   * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+   * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
+   * the call waits for that route until its deadline.
    *
    * Errors:
    *
@@ -8551,8 +8557,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
    *
-   * Use this method to let a node receive private messages before it has published anything. To announce routes
-   * periodically, start the node with `-rtimer`.
+   * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
+   * routes periodically, start the node with `-rtimer`.
    *
    * Errors:
    *

@@ -181,7 +181,7 @@ export const VersionVectorEntrySchema: GenMessage<VersionVectorEntry> = /*@__PUR
 export type PacketCount = Message<"peerster.v1.PacketCount"> & {
   /**
    * The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-   * `search_request` or `search_reply`.
+   * `search_request`, `search_reply`, `route_request`, `route_reply` or `route_ack`.
    *
    * @generated from field: string kind = 1;
    */
@@ -2577,8 +2577,10 @@ export const NodeService: GenService<{
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
    * waits until that many nodes have the message.
    *
-   * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
-   * and no route exists yet, the call waits for a route until its deadline.
+   * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
+   * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
+   * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
+   * the call waits for that route until its deadline.
    *
    * Errors:
    *
@@ -2738,8 +2740,8 @@ export const NodeService: GenService<{
   /**
    * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
    *
-   * Use this method to let a node receive private messages before it has published anything. To announce routes
-   * periodically, start the node with `-rtimer`.
+   * Use this method so that course nodes can send private messages to a node that has published nothing. To announce
+   * routes periodically, start the node with `-rtimer`.
    *
    * Errors:
    *

@@ -1,0 +1,415 @@
+// On-demand route repair, in the spirit of AODV (RFC 3561). See R13 to R19 in docs/reference/protocol.md.
+//
+// Routes that were learned from rumors go stale when a relay restarts, moves or fails, and nothing refreshes them until
+// the destination publishes again. This extension detects a broken route when a packet uses it, and sends nothing while
+// there is no unicast traffic.
+//
+// The first Peerster node on a packet's route, normally its origin, is the packet's holder. The holder keeps a copy and
+// sends the packet with a random acknowledgment ID. Each relay records the ID. The last Peerster node on the route,
+// normally the destination, returns a RouteAck along the recorded hops. A relay returns a negative RouteAck if it has no
+// route, sees the ID a second time (a loop), or finds the hop limit exhausted. After a negative or missing
+// acknowledgment, the holder discovers a path (route-discovery.ts) and sends the packet again.
+//
+// The holder repairs the route, rather than the relay that found the fault, because the detour may have used up the hop
+// limit that a working path needs.
+//
+// Downloads retransmit their own requests, so only one data packet per destination and `ackTimeout` is acknowledged.
+//
+// Invariants:
+// 1. A held packet is either in flight, with a deadline, or waiting for the discovery of its destination.
+// 2. A packet is sent at most `MAX_ATTEMPTS` times. Retransmitted private messages keep their ID, so that they are
+//    delivered once.
+// 3. Packets from and to unvalidated peers are not held, except for this node's own private messages. A spoofed packet
+//    therefore causes no retransmission.
+
+import { setBounded } from '../collections.js';
+import type { NodeComponents } from '../dissemination/dissemination.js';
+import type { PacketRouter, Peer } from '../protocol/context.js';
+import type { DropReason, RouteRepairStep } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
+import { Capability, type RouteAck, RouteOutcome, routeAck, type UnicastPacket } from '../protocol/packet.js';
+import { NO_PEER } from '../protocol/peer.js';
+import type { Random } from '../protocol/random.js';
+import type { Timer } from '../protocol/timers.js';
+import { isValidName } from '../protocol/validation.js';
+import { DuplicateFilter } from './private-messages.js';
+import type { RouteDiscovery } from './route-discovery.js';
+import { Router } from './router.js';
+import type { RoutingTable } from './routing-table.js';
+
+/** Maximum number of times that a holder sends a packet. */
+const MAX_ATTEMPTS = 3;
+
+/**
+ * Time to wait for a reply in each round of a discovery, as a multiple of `ackTimeout`. With the default settings, a
+ * discovery fails before the course's client stops waiting for the node (C6).
+ */
+const ROUND_TIMEOUTS = [0.25, 1, 1.25];
+
+/** Hop limit of the first round, which finds nearby nodes without flooding the network (RFC 3561, section 6.4). */
+const FIRST_ROUND_HOPS = 2;
+
+type Failure = Extract<RouteRepairStep, 'no-route' | 'loop' | 'hop-limit' | 'no-ack'>;
+
+interface HeldPacket {
+  readonly packet: UnicastPacket;
+  readonly bytes: number;
+  /** The neighbor that delivered the packet, or undefined if this node created it. */
+  readonly from: Peer | undefined;
+  /** The acknowledgment ID of each attempt. A late acknowledgment of an earlier attempt still counts. */
+  readonly ackIds: number[];
+  /** The next hop, path and time of the last attempt. */
+  nextHop: Peer | undefined;
+  path: number;
+  sentAt: number;
+  /** Time at which the last attempt times out, in milliseconds, or Infinity while the packet waits for a discovery. */
+  deadline: number;
+  failure: Failure;
+}
+
+interface Discovery {
+  round: number;
+  deadline: number;
+  readonly onEnd: (() => void)[];
+}
+
+/** The two neighbors between which this node has relayed a packet that awaits its acknowledgment. */
+interface RelayedPacket {
+  readonly from: Peer;
+  readonly to: Peer;
+}
+
+/** Sends and forwards the unicast packets of one node, and repairs the routes that they use. */
+export class RouteRepair implements PacketRouter, Timer {
+  deadline = 0;
+  isArmed = false;
+  next: Timer | undefined = undefined;
+  private readonly router: Router;
+  /** The held packets, oldest first. */
+  private readonly held = new Set<HeldPacket>();
+  private heldBytes = 0;
+  private readonly heldByAckId = new Map<number, HeldPacket>();
+  private readonly relayed = new Map<number, RelayedPacket>();
+  private readonly discoveries = new Map<string, Discovery>();
+  /** Time of the last data packet that asked for an acknowledgment, by destination, in milliseconds. */
+  private readonly probedAt = new Map<string, number>();
+  /** The last measured round-trip time to each destination, in milliseconds. */
+  private readonly roundTrips = new Map<string, number>();
+  /** The private messages that were passed to nodes without this extension, which cannot detect duplicates. */
+  private readonly handedOver = new DuplicateFilter();
+  private random: Random | undefined = undefined;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly routes: RoutingTable,
+    private readonly discovery: RouteDiscovery,
+  ) {
+    this.router = new Router(parts.context, parts.peers, Math.max(parts.settings.hopLimit, LIMITS.hops));
+  }
+
+  hasRoute(destination: string): boolean {
+    return this.routes.nextHop(destination) !== undefined;
+  }
+
+  /** Discovers a route and then calls `onEnd`, whether or not one was found. Returns false if discovery cannot start. */
+  findRoute(destination: string, onEnd: () => void): boolean {
+    const discovery = this.discover(destination, 'no-route', true);
+    discovery?.onEnd.push(onEnd);
+    return discovery !== undefined;
+  }
+
+  /** Sends a packet that this node created. Returns `NO_PEER` if the packet is held until a route is found. */
+  send(packet: UnicastPacket): Peer | DropReason {
+    if (packet.kind !== 'dataRequest' || this.hasRoute(packet.destination)) return this.originate(packet, undefined);
+    // The download keeps the request in its own queue, and also looks for the source by searching.
+    this.discover(packet.destination, 'no-route', true);
+    return 'no-route';
+  }
+
+  /** Forwards a packet that is addressed to another node. Returns the reason if the packet was dropped. */
+  forward(packet: UnicastPacket, from: Peer): DropReason | undefined {
+    const { context, peers, settings } = this.parts;
+    const route = settings.extensions === 0 ? undefined : packet.route;
+    const path = route?.path || this.routes.pathTo(packet.destination);
+    const nextHop = route?.path
+      ? this.discovery.nextHop(route.path, packet.destination)
+      : this.routes.nextHop(packet.destination);
+    const isOwn = packet.origin === context.name;
+    // A packet in this node's name would be mistaken for a request from its user and bypass the amplification limit.
+    if (isOwn && nextHop !== undefined && peers.isUnvalidated(nextHop)) return 'duplicate';
+    if (route?.ackId) return this.relay(packet, route.ackId, path, from, nextHop);
+    const hasHolder = route !== undefined || (isData(packet) && this.supportsRepair(from));
+    const mayHold = !hasHolder && !isOwn && !peers.isUnvalidated(from) && packet.hopLimit > 0;
+    return dropReasonOf(mayHold ? this.originate(packet, from) : this.router.send(packet, nextHop, 0, path));
+  }
+
+  /** Acknowledges a packet that is addressed to this node, if its holder asked for that. */
+  acknowledge({ route }: UnicastPacket, from: Peer): void {
+    if (route?.ackId && this.parts.settings.extensions !== 0) this.sendAck(route.ackId, RouteOutcome.delivered, from);
+  }
+
+  /** Applies an acknowledgment to a held packet, or passes it on toward the holder. */
+  onAck({ id, outcome }: RouteAck, from: Peer): void {
+    const relayed = this.relayed.get(id);
+    if (relayed?.to === from) {
+      this.relayed.delete(id);
+      this.sendAck(id, outcome, relayed.from);
+    }
+    const held = this.heldByAckId.get(id);
+    if (held === undefined) return;
+    if (outcome !== RouteOutcome.delivered) return this.onRejected(held, id, failureOf(outcome));
+    const isLast = id === held.ackIds.at(-1);
+    const roundTrip = this.parts.context.now - held.sentAt + (isLast ? 0 : this.parts.settings.ackTimeout);
+    setBounded(this.roundTrips, held.packet.destination, roundTrip, LIMITS.returnRoutes);
+    this.release(held);
+  }
+
+  fire(now: number): void {
+    for (const [destination, discovery] of [...this.discoveries])
+      if (discovery.deadline <= now) this.endRound(destination, discovery);
+    for (const held of [...this.held]) if (held.deadline <= now) this.onFailure(held, 'no-ack');
+    for (const { deadline } of [...this.discoveries.values(), ...this.held]) this.wakeBy(deadline);
+  }
+
+  /** Forwards a packet whose holder expects an acknowledgment. */
+  private relay(
+    packet: UnicastPacket,
+    ackId: number,
+    path: number,
+    from: Peer,
+    nextHop: Peer | undefined,
+  ): DropReason | undefined {
+    const held = this.heldByAckId.get(ackId);
+    if (held !== undefined) {
+      this.onRejected(held, ackId, 'loop');
+      return 'loop';
+    }
+    const earlier = this.relayed.get(ackId);
+    if (earlier?.from === from) return 'duplicate';
+    if (earlier !== undefined) return this.reject(ackId, RouteOutcome.loop, earlier.from);
+    if (packet.hopLimit <= 0) return this.reject(ackId, RouteOutcome.hopLimit, from);
+    if (nextHop === undefined || this.isUnconfirmed(nextHop)) return this.reject(ackId, RouteOutcome.noRoute, from);
+    if (this.supportsRepair(nextHop)) {
+      setBounded(this.relayed, ackId, { from, to: nextHop }, LIMITS.routePaths);
+      return dropReasonOf(this.router.send(packet, nextHop, ackId, path));
+    }
+    this.sendAck(ackId, RouteOutcome.delivered, from);
+    if (packet.kind === 'private' && this.handedOver.isDuplicate(packet)) return 'duplicate';
+    return dropReasonOf(this.router.send(packet, nextHop));
+  }
+
+  private reject(ackId: number, outcome: number, to: Peer): DropReason {
+    this.sendAck(ackId, outcome, to);
+    return failureOf(outcome);
+  }
+
+  private sendAck(id: number, outcome: number, to: Peer): void {
+    this.parts.context.outbox.send(routeAck(id, outcome), to);
+  }
+
+  /** Sends a packet for which this node is the holder, and holds the packet if its route can be repaired. */
+  private originate(packet: UnicastPacket, from: Peer | undefined): Peer | DropReason {
+    const { destination } = packet;
+    const nextHop = this.routes.nextHop(destination);
+    const isUsable = nextHop !== undefined && !this.isUnconfirmed(nextHop);
+    const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.discovery.isAvailable;
+    const held = shouldHold ? this.hold(packet, from) : undefined;
+    if (held !== undefined) {
+      // Wait for a discovery that is in progress, so that the packet does not overtake earlier packets.
+      const mustWait = !isUsable || this.discoveries.has(destination);
+      if (!mustWait) return this.transmit(held);
+      if (this.discover(destination, 'no-route', from === undefined) !== undefined) return NO_PEER;
+      this.release(held);
+    }
+    return this.router.send(packet, nextHop, 0, this.routes.pathTo(destination));
+  }
+
+  private wantsAck(packet: UnicastPacket, from: Peer | undefined, nextHop: Peer): boolean {
+    const { context, peers, settings } = this.parts;
+    if (!this.supportsRepair(nextHop)) return false;
+    if (peers.isUnvalidated(nextHop)) return packet.kind === 'private' && from === undefined;
+    if (!isData(packet)) return true;
+    const probedAt = this.probedAt.get(packet.destination) ?? Number.NEGATIVE_INFINITY;
+    if (context.now - probedAt < settings.ackTimeout || this.discoveries.has(packet.destination)) return false;
+    setBounded(this.probedAt, packet.destination, context.now, LIMITS.returnRoutes);
+    return true;
+  }
+
+  /**
+   * Stores a packet, or returns undefined if too many are held. Half of the capacity is reserved for this node's own
+   * private messages, because remote nodes can cause every other packet.
+   */
+  private hold(original: UnicastPacket, from: Peer | undefined): HeldPacket | undefined {
+    const share = original.kind === 'private' && from === undefined ? 1 : 0.5;
+    const bytes = this.parts.context.outbox.sizeOf(original);
+    if (this.held.size >= share * LIMITS.heldPackets || this.heldBytes + bytes > share * LIMITS.heldPacketBytes)
+      return undefined;
+    const held: HeldPacket = {
+      packet: this.retainable(original),
+      bytes,
+      from,
+      ackIds: [],
+      nextHop: undefined,
+      path: 0,
+      sentAt: 0,
+      deadline: Number.POSITIVE_INFINITY,
+      failure: 'no-route',
+    };
+    this.held.add(held);
+    this.heldBytes += bytes;
+    return held;
+  }
+
+  /** Returns a version of the packet that is safe to keep and to send more than once. */
+  private retainable(packet: UnicastPacket): UnicastPacket {
+    if (packet.kind === 'private' && packet.id === 0) return { ...packet, id: this.newId() };
+    if (packet.kind !== 'dataReply') return packet;
+    // Block data shares memory with a datagram or a read buffer.
+    const more = packet.more.map(({ hashValue, data }) => ({ hashValue, data: new Uint8Array(data) }));
+    return { ...packet, data: new Uint8Array(packet.data), more };
+  }
+
+  private release(held: HeldPacket): void {
+    this.held.delete(held);
+    this.heldBytes -= held.bytes;
+    held.deadline = Number.POSITIVE_INFINITY;
+    for (const id of held.ackIds) this.heldByAckId.delete(id);
+    if (this.held.size === 0 && this.discoveries.size === 0) this.parts.context.timers.disarm(this);
+  }
+
+  /** Sends a held packet along the current route, which must exist. */
+  private transmit(held: HeldPacket): Peer | DropReason {
+    const { context, settings } = this.parts;
+    const { destination } = held.packet;
+    const nextHop = this.routes.nextHop(destination) as Peer;
+    if (!this.supportsRepair(nextHop)) {
+      this.release(held);
+      return this.router.send(held.packet, nextHop);
+    }
+    const ackId = this.newId();
+    held.ackIds.push(ackId);
+    this.heldByAckId.set(ackId, held);
+    held.nextHop = nextHop;
+    held.path = this.routes.pathTo(destination);
+    held.sentAt = context.now;
+    held.deadline = context.now + Math.max(settings.ackTimeout, 2 * (this.roundTrips.get(destination) ?? 0));
+    this.wakeBy(held.deadline);
+    return this.router.send(held.packet, nextHop, ackId, held.path);
+  }
+
+  /** Handles a negative acknowledgment, unless it refers to an attempt that has already failed. */
+  private onRejected(held: HeldPacket, ackId: number, failure: Failure): void {
+    if (ackId !== held.ackIds.at(-1) || held.deadline === Number.POSITIVE_INFINITY) return;
+    // Another node chose the hop limit of a forwarded packet. It must not be able to displace a working route that way.
+    if (failure === 'hop-limit' && held.from !== undefined) this.release(held);
+    else this.onFailure(held, failure);
+  }
+
+  private onFailure(held: HeldPacket, failure: Failure): void {
+    const { destination } = held.packet;
+    held.deadline = Number.POSITIVE_INFINITY;
+    held.failure = failure;
+    const path = this.routes.pathTo(destination);
+    if (held.ackIds.length >= MAX_ATTEMPTS) this.giveUp(held);
+    // Another packet has caused a repair since this one was sent.
+    else if (path !== 0 && path !== held.path) this.transmit(held);
+    else if (this.discover(destination, failure, held.from === undefined) === undefined) this.resume(held, false);
+  }
+
+  /** Sends a held packet again after a discovery, or gives up if another attempt cannot succeed. */
+  private resume(held: HeldPacket, isRepaired: boolean): void {
+    const mayBeTransient = held.failure === 'no-ack' || held.failure === 'no-route';
+    if ((isRepaired || mayBeTransient) && this.hasRoute(held.packet.destination)) this.transmit(held);
+    else this.giveUp(held);
+  }
+
+  private giveUp(held: HeldPacket): void {
+    const { packet, from = held.nextHop } = held;
+    this.release(held);
+    if (from !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason: 'no-route', from, bytes: 0 });
+    if (packet.kind === 'private') this.emit(packet.destination, 'undelivered');
+  }
+
+  /** Returns the discovery for a destination, which is started if necessary, or undefined if none can be started. */
+  private discover(destination: string, failure: Failure, isOwn: boolean): Discovery | undefined {
+    const running = this.discoveries.get(destination);
+    if (running !== undefined) return running;
+    const isFull = this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries;
+    const isOtherNode = destination !== this.parts.context.name && isValidName(destination);
+    if (isFull || !isOtherNode || !this.discovery.isAvailable) return undefined;
+    const discovery = { round: 0, deadline: 0, onEnd: [] };
+    this.discoveries.set(destination, discovery);
+    this.emit(destination, failure);
+    this.startRound(destination, discovery);
+    return discovery;
+  }
+
+  private startRound(destination: string, discovery: Discovery): void {
+    const { context, settings } = this.parts;
+    discovery.deadline = context.now + Math.ceil((ROUND_TIMEOUTS[discovery.round] as number) * settings.ackTimeout);
+    this.wakeBy(discovery.deadline);
+    const path = this.newId();
+    const hopLimit = discovery.round === 0 ? Math.min(FIRST_ROUND_HOPS, settings.hopLimit) : settings.hopLimit;
+    this.discovery.request(path, destination, hopLimit, (nextHop) => this.onFound(destination, nextHop, path));
+  }
+
+  private endRound(destination: string, discovery: Discovery): void {
+    if (++discovery.round < ROUND_TIMEOUTS.length) return this.startRound(destination, discovery);
+    this.routes.forgetDiscovered(destination);
+    this.emit(destination, 'not-found');
+    this.endDiscovery(destination, false);
+  }
+
+  /** Installs a discovered route. A reply that arrives after its discovery has ended still serves later packets. */
+  private onFound(destination: string, nextHop: Peer, path: number): void {
+    if (!this.discoveries.has(destination) && this.routes.pathTo(destination) !== 0) return;
+    this.routes.learnDiscovered(destination, nextHop, path);
+    this.emit(destination, 'found', nextHop);
+    this.endDiscovery(destination, true);
+  }
+
+  private endDiscovery(destination: string, isRepaired: boolean): void {
+    const discovery = this.discoveries.get(destination);
+    this.discoveries.delete(destination);
+    for (const held of [...this.held])
+      if (held.packet.destination === destination && held.deadline === Number.POSITIVE_INFINITY)
+        this.resume(held, isRepaired);
+    for (const onEnd of discovery?.onEnd ?? []) onEnd();
+  }
+
+  private supportsRepair(peer: Peer): boolean {
+    return this.parts.peers.hasCapability(peer, Capability.routes);
+  }
+
+  /** Returns whether a next hop was restored from an earlier run and has sent nothing since, so that it may be gone. */
+  private isUnconfirmed(nextHop: Peer): boolean {
+    return this.parts.settings.extensions !== 0 && this.parts.peers.lastHeard(nextHop) === undefined;
+  }
+
+  private newId(): number {
+    this.random ??= this.parts.context.random.fork('routes');
+    return 1 + this.random.below(2 ** 32 - 1);
+  }
+
+  private wakeBy(deadline: number): void {
+    if (!this.isArmed || deadline < this.deadline) this.parts.context.timers.arm(this, deadline);
+  }
+
+  private emit(destination: string, step: RouteRepairStep, nextHop?: Peer): void {
+    const { outbox } = this.parts.context;
+    if (outbox.wants('route-repair')) outbox.emit({ kind: 'route-repair', destination, step, nextHop });
+  }
+}
+
+function isData({ kind }: UnicastPacket): boolean {
+  return kind === 'dataRequest' || kind === 'dataReply';
+}
+
+function failureOf(outcome: number): Exclude<Failure, 'no-ack'> {
+  if (outcome === RouteOutcome.loop) return 'loop';
+  return outcome === RouteOutcome.hopLimit ? 'hop-limit' : 'no-route';
+}
+
+function dropReasonOf(hopOrReason: Peer | DropReason): DropReason | undefined {
+  return typeof hopOrReason === 'string' ? hopOrReason : undefined;
+}

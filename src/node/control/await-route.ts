@@ -1,0 +1,29 @@
+import { validateMessageText } from '../../core/protocol/validation.js';
+import type { NodeControl } from './node-control.js';
+
+/**
+ * Prepares a private message by discovering a route to its destination if the node has none. Resolves whether or not a
+ * route was found, because `sendPrivate` reports a missing route. In an emulated network, virtual time advances during
+ * the wait.
+ *
+ * @throws INVALID_TEXT, TEXT_TOO_LONG, CLOSED, or the abort reason of the signal.
+ */
+export async function awaitRoute(
+  control: Pick<NodeControl, 'clock' | 'closing' | 'command' | 'query'>,
+  { text, destination }: { readonly text: string; readonly destination: string },
+  signal?: AbortSignal,
+): Promise<void> {
+  validateMessageText(text);
+  if (control.query(({ routes }) => routes.nextHop(destination)) !== undefined) return;
+  const aborted = AbortSignal.any(signal === undefined ? [control.closing] : [control.closing, signal]);
+  aborted.throwIfAborted();
+  let end = (): void => {};
+  const ended = new Promise<void>((resolve) => (end = () => resolve()));
+  if (!control.command(({ services }) => services.findRoute(destination, end))) return;
+  aborted.addEventListener('abort', end);
+  const endWait = control.clock.beginWait();
+  await ended;
+  endWait();
+  aborted.removeEventListener('abort', end);
+  aborted.throwIfAborted();
+}

@@ -1,0 +1,163 @@
+// Tests route repair at a single node (R13 to R19 and X24 in docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import { LIMITS } from '../../src/core/protocol/limits.js';
+import {
+  Capability,
+  dataReply,
+  dataRequest,
+  LISTED_ORIGINS,
+  privateMessage,
+  RouteOutcome,
+  routeAck,
+  routeReply,
+  routeRequest,
+  rumor,
+  status,
+} from '../../src/core/protocol/packet.js';
+import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
+
+const [a, b, course, outsider] = [peer(1), peer(2), peer(3), peer(4)];
+const SUPPORT = status([], LISTED_ORIGINS, Capability.bundles | Capability.routes);
+const HASH = new Uint8Array(32);
+
+/** Returns a node with two Peerster neighbors and one course neighbor, which lead to Ann, Bob and Cid. */
+function relay(settings: NodeHarnessOptions['settings'] = {}): NodeHarness {
+  return new NodeHarness({ peers: [a, b, course], settings: { extensions: 1, ...settings } })
+    .receive(a, SUPPORT, rumor('Ann', 1, 'x'))
+    .receive(b, SUPPORT, rumor('Bob', 1, 'x'))
+    .receive(course, vector(), rumor('Cid', 1, 'x'))
+    .wait(60_000)
+    .clear();
+}
+
+const tracked = (destination: string, ackId: number, hopLimit = 5, path = 0) => ({
+  ...privateMessage('Ann', 7, 'hi', destination, hopLimit),
+  route: { ackId, path },
+});
+
+describe('relaying packets', () => {
+  test.each([
+    ['has no route', tracked('Absent', 1), RouteOutcome.noRoute],
+    ['does not know the path', tracked('Bob', 1, 5, 99), RouteOutcome.noRoute],
+    ['finds the hop limit exhausted', tracked('Bob', 1, 0), RouteOutcome.hopLimit],
+  ])('a relay that %s returns a negative acknowledgment', (_, packet, outcome) => {
+    expect(relay().receive(a, packet).takeSent()).toEqual([{ packet: routeAck(1, outcome), to: a }]);
+  });
+
+  test('a relay reports a packet that returns to it as a loop', () => {
+    const node = relay()
+      .receive(a, tracked('Bob', 1))
+      .clear()
+      .receive(b, tracked('Bob', 1, 3));
+    expect(node.takeSent()).toEqual([{ packet: routeAck(1, RouteOutcome.loop), to: a }]);
+    expect(dropsOf(node)).toEqual(['loop']);
+  });
+
+  test('a course node receives a retransmitted private message once, without extension fields', () => {
+    const sent = relay().receive(a, tracked('Cid', 1), tracked('Cid', 2)).takeSent();
+    expect(sent.filter(({ to }) => to === course).map(({ packet }) => packet)).toStrictEqual([
+      privateMessage('Ann', 0, 'hi', 'Cid', 4),
+    ]);
+    expect(sent.filter(({ to }) => to === a).map(({ packet }) => packet)).toEqual([routeAck(1, 0), routeAck(2, 0)]);
+  });
+
+  test("a discovered path does not change the relay's own route, and course nodes see no requests", () => {
+    const node = relay()
+      .receive(a, routeRequest(9, 'Cid', 5))
+      .receive(b, routeReply(9));
+    expect(node.takeSent()).toEqual([
+      { packet: routeRequest(9, 'Cid', 4), to: b },
+      { packet: routeReply(9), to: a },
+    ]);
+    expect(node.node.routes.nextHop('Cid')).toBe(course);
+    expect(node.receive(a, tracked('Cid', 1, 5, 9)).takeSent()).toEqual([{ packet: tracked('Cid', 1, 4, 9), to: b }]);
+  });
+});
+
+describe('holding packets', () => {
+  test('a data reply without a route is held, with its own copy of the block, until a route is found', () => {
+    const data = new Uint8Array([1]);
+    const node = relay().receive(course, dataReply('Cid', 'Eve', 5, HASH, data));
+    data[0] = 2;
+    node.receive(b, routeReply(node.takePackets('routeRequest')[0]?.packet.id as number));
+    expect(node.takePackets('dataReply').map(({ packet, to }) => [packet.data[0], to])).toEqual([[1, b]]);
+  });
+
+  test('one data request per timeout asks for an acknowledgment, and a missing one starts a discovery', () => {
+    const request = dataRequest('Cid', 'Bob', 5, HASH);
+    const node = relay().receive(course, request, request, request);
+    expect(node.takePackets('dataRequest').map(({ packet }) => packet.route !== undefined)).toEqual([
+      true,
+      false,
+      false,
+    ]);
+    expect(node.wait(1_000).takeEvents('route-repair')).toMatchObject([{ destination: 'Bob', step: 'no-ack' }]);
+  });
+
+  test('a node reports a private message that it gives up on, and then stays silent', () => {
+    const node = relay();
+    node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
+    expect(node.wait(10_000).takePackets('private')).toHaveLength(3);
+    expect(node.takeEvents('route-repair').at(-1)?.step).toBe('undelivered');
+    expect(node.wait(60_000).takeSent()).toEqual([]);
+  });
+});
+
+describe('route repair limits', () => {
+  test('remote packets fill at most half of the hold buffer and of the discoveries', () => {
+    const node = relay();
+    for (let at = 0; at < LIMITS.heldPackets; at++) node.receive(course, privateMessage('Cid', 0, 'hi', 'Eve', 5));
+    expect(dropsOf(node)).toHaveLength(LIMITS.heldPackets / 2);
+    node.wait(10_000).clear();
+    for (let at = 0; at < LIMITS.routeDiscoveries; at++)
+      node.receive(course, privateMessage('Cid', 0, 'hi', `${at}`, 5));
+    expect(node.takeEvents('route-repair')).toHaveLength(LIMITS.routeDiscoveries / 2);
+  });
+
+  test.each([
+    ['a validated peer', a, 2 * LIMITS.routeRequestRate],
+    ['unvalidated peers', outsider, LIMITS.unvalidatedRouteRequestRate],
+  ])('route requests from %s are rate-limited', (_, from, allowed) => {
+    const node = relay({ amplificationLimit: 3 });
+    for (let id = 1; id <= 1_000; id++) node.receive(from, routeRequest(id, 'Eve', 5));
+    expect(node.takePackets('routeRequest').filter(({ to }) => to === b)).toHaveLength(allowed);
+  });
+
+  test('a packet from an unvalidated peer is neither held nor starts a discovery', () => {
+    const node = relay({ amplificationLimit: 3 }).receive(outsider, privateMessage('Eve', 0, 'hi', 'Absent', 5));
+    expect(node.takeSent()).toEqual([]);
+    expect(dropsOf(node)).toEqual(['no-route']);
+  });
+});
+
+describe('neighbor names', () => {
+  test('routes follow a neighbor to the address from which it last sent a packet', () => {
+    const node = relay()
+      .receive(a, { ...SUPPORT, name: 'Ann' })
+      .wait(1);
+    expect(node.receive(outsider, { ...SUPPORT, name: 'Ann' }).node.routes.nextHop('Ann')).toBe(outsider);
+    expect(node.wait(1).receive(a, SUPPORT).node.routes.nextHop('Ann')).toBe(a);
+  });
+
+  test('a name from an unvalidated peer is ignored', () => {
+    const node = relay({ amplificationLimit: 3 })
+      .receive(a, { ...SUPPORT, name: 'Ann' })
+      .wait(1);
+    expect(node.receive(outsider, { ...SUPPORT, name: 'Ann' }).node.routes.nextHop('Ann')).toBe(a);
+  });
+
+  test('a node states its name only to Peerster nodes, and only until the names are known', () => {
+    const node = relay();
+    const nameSentTo = (to: typeof a, id: number) =>
+      node
+        .clear()
+        .receive(to, rumor('Dan', id, 'x'))
+        .wait(10)
+        .takeStatuses()
+        .find((each) => each.to === to)?.status.name;
+    expect([nameSentTo(course, 1), nameSentTo(a, 2)]).toEqual([undefined, 'Me']);
+    node.receive(a, { ...SUPPORT, name: 'Ann' });
+    expect(nameSentTo(a, 3)).toBeUndefined();
+  });
+});
