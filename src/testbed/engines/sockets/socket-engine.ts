@@ -366,7 +366,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   private async startInstance(node: number): Promise<void> {
     const slot = this.slotOf(node);
     try {
-      await slot.instance?.end();
+      if (slot.instance !== undefined) {
+        await slot.instance.end();
+        // Discard the old instance's last datagrams. They come from the same port as those of the new instance.
+        await pollSockets();
+        this.socketLinks.attach(node, undefined);
+      }
       const instance = await this.startNode(this.createInit(node, slot));
       if (this.closing !== undefined) await instance.end();
       this.checkOpen();
@@ -598,10 +603,14 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 async function removeUnlinkedPeer(instance: NodeInstance, address: string): Promise<void> {
   await instance.removePeer(address);
   if (instance.external !== undefined) return;
-  // The event loop polls its sockets at least once between two immediates.
-  await setImmediate();
-  await setImmediate();
+  await pollSockets();
   await instance.removePeer(address);
+}
+
+/** Resolves after the event loop has polled its sockets, which it does at least once between two immediates. */
+async function pollSockets(): Promise<void> {
+  await setImmediate();
+  await setImmediate();
 }
 
 /** Options for removing directories. Retries are needed because logs may still be writing. */

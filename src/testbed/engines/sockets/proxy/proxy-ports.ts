@@ -77,12 +77,12 @@ export class ProxyPort {
     return this.socket.address;
   }
 
+  /** Sets the address of `seenBy` and forwards the buffered datagrams, or clears the address and discards them. */
   attach(address: SocketAddress | undefined): void {
     this.target = address && new UdpPeer(address.host, address.port, address.host, false);
-    if (address === undefined) return;
     const { early } = this;
     this.early = [];
-    for (const datagram of early) this.receive(datagram);
+    if (address !== undefined) for (const datagram of early) this.receive(datagram);
   }
 
   /** Sends a datagram to `seenBy`. Returns false if that node's address is unknown. */
