@@ -335,7 +335,8 @@ func (n *Network) AwaitConverged(ctx context.Context, timeout time.Duration) err
 	return wrap(err)
 }
 
-// Explain reports whether the network has converged and, if not, which rumors are missing and why.
+// Explain reports whether the network has converged and, if not, which rumors are missing and why. The response
+// also lists the private messages and downloads that have not arrived.
 func (n *Network) Explain(ctx context.Context) (*npb.ExplainResponse, error) {
 	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name})
 	return explanation, wrap(err)
@@ -344,6 +345,22 @@ func (n *Network) Explain(ctx context.Context) (*npb.ExplainResponse, error) {
 // ExplainRumor reports why one rumor has not reached one node.
 func (n *Network) ExplainRumor(ctx context.Context, rumor *npb.RumorAtNode) (*npb.ExplainResponse, error) {
 	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, Rumor: rumor})
+	return explanation, wrap(err)
+}
+
+// ExplainPrivate reports the path and outcome of the recent private messages from origin to destination. An empty name
+// matches every node.
+func (n *Network) ExplainPrivate(ctx context.Context, origin, destination string) (*npb.ExplainResponse, error) {
+	query := &npb.PrivateMessageQuery{Origin: origin, Destination: destination}
+	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, PrivateMessage: query})
+	return explanation, wrap(err)
+}
+
+// ExplainDownload reports why the named node's download of a file has stalled or failed, with one entry per source. An
+// empty metahash matches all of the node's downloads.
+func (n *Network) ExplainDownload(ctx context.Context, node, metahash string) (*npb.ExplainResponse, error) {
+	query := &npb.DownloadQuery{Node: node, Metahash: metahash}
+	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, Download: query})
 	return explanation, wrap(err)
 }
 

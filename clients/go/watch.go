@@ -198,10 +198,14 @@ func (w *Watch) awaitMessage() error {
 	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
 		return err
 	}
-	return timedOut(limit)
+	timeout := timedOut(limit)
+	if page.Explanation != "" {
+		timeout.Message += ": " + page.Explanation
+	}
+	return timeout
 }
 
-func timedOut(limit time.Duration) error {
+func timedOut(limit time.Duration) *Error {
 	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: fmt.Sprintf("no message received within %v", limit)}
 }
 

@@ -124,6 +124,8 @@ func report(t testing.TB, network *peerster.Network) {
 	reportLines(ctx, t, network)
 	if explanation, err := network.Explain(ctx); err == nil && !explanation.Converged {
 		t.Logf("missing rumors:\n%s", explanation.Description)
+	} else if len(explanation.GetDeliveries()) > 0 {
+		t.Logf("undelivered private messages and downloads:\n%s", explanation.Description)
 	}
 	if output := network.ServerOutput(); output != "" {
 		t.Logf("last output of the server:\n%s", output)

@@ -1563,7 +1563,10 @@ type ListMessagesResponse struct {
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
 	// continue without gaps or duplicates.
-	ResumeToken   string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
+	// this field, and only if `wait_timeout` expired. See NetworkService.Explain.
+	Explanation   string `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1615,6 +1618,13 @@ func (x *ListMessagesResponse) GetNextPageToken() string {
 func (x *ListMessagesResponse) GetResumeToken() string {
 	if x != nil {
 		return x.ResumeToken
+	}
+	return ""
+}
+
+func (x *ListMessagesResponse) GetExplanation() string {
+	if x != nil {
+		return x.Explanation
 	}
 	return ""
 }
@@ -4604,11 +4614,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
 	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
-	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\x97\x01\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\xb9\x01\n" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
-	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\"\xfd\x01\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12 \n" +
+	"\vexplanation\x18\x04 \x01(\tR\vexplanation\"\xfd\x01\n" +
 	"\x12WatchRumorsRequest\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
 	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +

@@ -513,6 +513,95 @@ func (ObstacleKind) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{6}
 }
 
+// The outcome of a private message or a download.
+type DeliveryStatus int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	DeliveryStatus_DELIVERY_STATUS_UNSPECIFIED DeliveryStatus = 0
+	// The message reached its destination, or the download is complete.
+	DeliveryStatus_DELIVERY_STATUS_ARRIVED DeliveryStatus = 1
+	// The packet is still traveling, or the download is making progress.
+	DeliveryStatus_DELIVERY_STATUS_IN_FLIGHT DeliveryStatus = 2
+	// The last node of the path had no route.
+	DeliveryStatus_DELIVERY_STATUS_NO_ROUTE DeliveryStatus = 3
+	// The packet returned to a node that had already forwarded it.
+	DeliveryStatus_DELIVERY_STATUS_ROUTING_LOOP DeliveryStatus = 4
+	// The destination is farther away than the hop limit allows.
+	DeliveryStatus_DELIVERY_STATUS_HOP_LIMIT DeliveryStatus = 5
+	// The packet was sent on a link that was removed or that dropped all packets, for example in a partition.
+	DeliveryStatus_DELIVERY_STATUS_LINK_FAILURE DeliveryStatus = 6
+	// The packet was lost on a link that drops some packets.
+	DeliveryStatus_DELIVERY_STATUS_PACKET_LOSS DeliveryStatus = 7
+	// The packet was sent to a node that was down, or the downloading node is down.
+	DeliveryStatus_DELIVERY_STATUS_NODE_DOWN DeliveryStatus = 8
+	// The packet is waiting for a paused node, or the downloading node is paused.
+	DeliveryStatus_DELIVERY_STATUS_NODE_PAUSED DeliveryStatus = 9
+	// The source does not have the file or the requested part of it.
+	DeliveryStatus_DELIVERY_STATUS_FILE_NOT_FOUND DeliveryStatus = 10
+	// The download was canceled, or it failed because of a corrupt file or a disk error.
+	DeliveryStatus_DELIVERY_STATUS_FAILED DeliveryStatus = 11
+)
+
+// Enum value maps for DeliveryStatus.
+var (
+	DeliveryStatus_name = map[int32]string{
+		0:  "DELIVERY_STATUS_UNSPECIFIED",
+		1:  "DELIVERY_STATUS_ARRIVED",
+		2:  "DELIVERY_STATUS_IN_FLIGHT",
+		3:  "DELIVERY_STATUS_NO_ROUTE",
+		4:  "DELIVERY_STATUS_ROUTING_LOOP",
+		5:  "DELIVERY_STATUS_HOP_LIMIT",
+		6:  "DELIVERY_STATUS_LINK_FAILURE",
+		7:  "DELIVERY_STATUS_PACKET_LOSS",
+		8:  "DELIVERY_STATUS_NODE_DOWN",
+		9:  "DELIVERY_STATUS_NODE_PAUSED",
+		10: "DELIVERY_STATUS_FILE_NOT_FOUND",
+		11: "DELIVERY_STATUS_FAILED",
+	}
+	DeliveryStatus_value = map[string]int32{
+		"DELIVERY_STATUS_UNSPECIFIED":    0,
+		"DELIVERY_STATUS_ARRIVED":        1,
+		"DELIVERY_STATUS_IN_FLIGHT":      2,
+		"DELIVERY_STATUS_NO_ROUTE":       3,
+		"DELIVERY_STATUS_ROUTING_LOOP":   4,
+		"DELIVERY_STATUS_HOP_LIMIT":      5,
+		"DELIVERY_STATUS_LINK_FAILURE":   6,
+		"DELIVERY_STATUS_PACKET_LOSS":    7,
+		"DELIVERY_STATUS_NODE_DOWN":      8,
+		"DELIVERY_STATUS_NODE_PAUSED":    9,
+		"DELIVERY_STATUS_FILE_NOT_FOUND": 10,
+		"DELIVERY_STATUS_FAILED":         11,
+	}
+)
+
+func (x DeliveryStatus) Enum() *DeliveryStatus {
+	p := new(DeliveryStatus)
+	*p = x
+	return p
+}
+
+func (x DeliveryStatus) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DeliveryStatus) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1alpha_network_proto_enumTypes[7].Descriptor()
+}
+
+func (DeliveryStatus) Type() protoreflect.EnumType {
+	return &file_peerster_v1alpha_network_proto_enumTypes[7]
+}
+
+func (x DeliveryStatus) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DeliveryStatus.Descriptor instead.
+func (DeliveryStatus) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
+}
+
 // The overall verdict of a run.
 type Outcome int32
 
@@ -555,11 +644,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1alpha_network_proto_enumTypes[7].Descriptor()
+	return file_peerster_v1alpha_network_proto_enumTypes[8].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_peerster_v1alpha_network_proto_enumTypes[7]
+	return &file_peerster_v1alpha_network_proto_enumTypes[8]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -568,7 +657,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
 }
 
 // A summary of a network's configuration and current state.
@@ -6567,9 +6656,13 @@ type ExplainRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the network. Can be empty if the server has exactly one network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	// Optional. The rumor and the node to investigate. If unset, the response explains why the network as a whole has not
-	// converged.
-	Rumor         *RumorAtNode `protobuf:"bytes,2,opt,name=rumor,proto3" json:"rumor,omitempty"`
+	// Optional. The rumor and the node to investigate. Set at most one of `rumor`, `private_message` and `download`. If
+	// none is set, the response covers all missing rumors, undelivered private messages and incomplete downloads.
+	Rumor *RumorAtNode `protobuf:"bytes,2,opt,name=rumor,proto3" json:"rumor,omitempty"`
+	// Optional. The private messages to investigate.
+	PrivateMessage *PrivateMessageQuery `protobuf:"bytes,3,opt,name=private_message,json=privateMessage,proto3" json:"private_message,omitempty"`
+	// Optional. The downloads to investigate.
+	Download      *DownloadQuery `protobuf:"bytes,4,opt,name=download,proto3" json:"download,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6618,24 +6711,280 @@ func (x *ExplainRequest) GetRumor() *RumorAtNode {
 	return nil
 }
 
+func (x *ExplainRequest) GetPrivateMessage() *PrivateMessageQuery {
+	if x != nil {
+		return x.PrivateMessage
+	}
+	return nil
+}
+
+func (x *ExplainRequest) GetDownload() *DownloadQuery {
+	if x != nil {
+		return x.Download
+	}
+	return nil
+}
+
+// Selects private messages. An empty field matches every message.
+type PrivateMessageQuery struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. The name of the node that sent the message.
+	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	// Optional. The name of the node to which the message is addressed.
+	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
+	// Optional. The message payload.
+	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrivateMessageQuery) Reset() {
+	*x = PrivateMessageQuery{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrivateMessageQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrivateMessageQuery) ProtoMessage() {}
+
+func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
+func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *PrivateMessageQuery) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *PrivateMessageQuery) GetDestination() string {
+	if x != nil {
+		return x.Destination
+	}
+	return ""
+}
+
+func (x *PrivateMessageQuery) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// Selects the downloads of one node.
+type DownloadQuery struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The name of the node that downloads the file.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// Optional. The metahash of the file, as 64 hexadecimal digits. If empty, all of the node's downloads match.
+	Metahash      string `protobuf:"bytes,2,opt,name=metahash,proto3" json:"metahash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DownloadQuery) Reset() {
+	*x = DownloadQuery{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DownloadQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DownloadQuery) ProtoMessage() {}
+
+func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
+func (*DownloadQuery) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *DownloadQuery) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *DownloadQuery) GetMetahash() string {
+	if x != nil {
+		return x.Metahash
+	}
+	return ""
+}
+
+// What happened to a private message, or to the transfer of a file from one source.
+type Delivery struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The outcome or, if the message or file has not arrived, the cause.
+	Status DeliveryStatus `protobuf:"varint,1,opt,name=status,proto3,enum=peerster.v1alpha.DeliveryStatus" json:"status,omitempty"`
+	// A human-readable description of the outcome, its cause and the path.
+	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	// The name of the node that sent the message or downloads the file.
+	Origin string `protobuf:"bytes,3,opt,name=origin,proto3" json:"origin,omitempty"`
+	// The name of the message's destination or the download's source. Empty if the status concerns no specific source.
+	Destination string `protobuf:"bytes,4,opt,name=destination,proto3" json:"destination,omitempty"`
+	// The payload of the private message. Empty for a download.
+	Text string `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
+	// The metahash of the downloaded file. Empty for a private message.
+	Metahash string `protobuf:"bytes,6,opt,name=metahash,proto3" json:"metahash,omitempty"`
+	// The names of the nodes that the packet reached, starting with `origin`. For a download, the path of a request is
+	// followed by the path of its reply.
+	Path []string `protobuf:"bytes,7,rep,name=path,proto3" json:"path,omitempty"`
+	// The link on which the packet was lost, in the direction from `a` to `b`. Unset if no link lost the packet.
+	Link *NetworkLink `protobuf:"bytes,8,opt,name=link,proto3" json:"link,omitempty"`
+	// The ID of the responsible fault. Empty if no fault is involved.
+	FaultId       string `protobuf:"bytes,9,opt,name=fault_id,json=faultId,proto3" json:"fault_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delivery) Reset() {
+	*x = Delivery{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delivery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delivery) ProtoMessage() {}
+
+func (x *Delivery) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
+func (*Delivery) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *Delivery) GetStatus() DeliveryStatus {
+	if x != nil {
+		return x.Status
+	}
+	return DeliveryStatus_DELIVERY_STATUS_UNSPECIFIED
+}
+
+func (x *Delivery) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *Delivery) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *Delivery) GetDestination() string {
+	if x != nil {
+		return x.Destination
+	}
+	return ""
+}
+
+func (x *Delivery) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Delivery) GetMetahash() string {
+	if x != nil {
+		return x.Metahash
+	}
+	return ""
+}
+
+func (x *Delivery) GetPath() []string {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *Delivery) GetLink() *NetworkLink {
+	if x != nil {
+		return x.Link
+	}
+	return nil
+}
+
+func (x *Delivery) GetFaultId() string {
+	if x != nil {
+		return x.FaultId
+	}
+	return ""
+}
+
 // Response message for NetworkService.Explain.
 type ExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// True if the network has converged or, if the request specified a rumor, if the node has that rumor.
+	// True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
+	// none, true if the network has converged, which depends only on rumors.
 	Converged bool `protobuf:"varint,1,opt,name=converged,proto3" json:"converged,omitempty"`
-	// A human-readable explanation of which rumors are missing and why.
+	// A human-readable explanation of what is missing and why.
 	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
 	// The first 100 ranges of missing rumors.
 	Missing []*MissingRumors `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`
 	// The total number of ranges of missing rumors, including ranges that are omitted from `missing`.
-	MissingCount  uint64 `protobuf:"varint,4,opt,name=missing_count,json=missingCount,proto3" json:"missing_count,omitempty"`
+	MissingCount uint64 `protobuf:"varint,4,opt,name=missing_count,json=missingCount,proto3" json:"missing_count,omitempty"`
+	// The last 20 matching private messages, followed by the last 20 matching downloads with one entry per source. If the
+	// request specified no subject, messages and files that have arrived are omitted.
+	Deliveries    []*Delivery `protobuf:"bytes,5,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6647,7 +6996,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6660,7 +7009,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -6691,6 +7040,13 @@ func (x *ExplainResponse) GetMissingCount() uint64 {
 	return 0
 }
 
+func (x *ExplainResponse) GetDeliveries() []*Delivery {
+	if x != nil {
+		return x.Deliveries
+	}
+	return nil
+}
+
 // A range of rumors from one origin that a node has not received.
 type MissingRumors struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6714,7 +7070,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6726,7 +7082,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6739,7 +7095,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -6813,7 +7169,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6825,7 +7181,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6838,7 +7194,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -6905,7 +7261,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6917,7 +7273,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6930,7 +7286,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -6990,7 +7346,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7002,7 +7358,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7015,7 +7371,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -7052,7 +7408,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7064,7 +7420,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7077,7 +7433,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -7113,7 +7469,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7125,7 +7481,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7138,7 +7494,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -7191,7 +7547,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7203,7 +7559,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7216,7 +7572,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -7260,7 +7616,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7272,7 +7628,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7285,7 +7641,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -7341,7 +7697,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7353,7 +7709,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7366,7 +7722,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -7409,7 +7765,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7421,7 +7777,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7434,7 +7790,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -7457,7 +7813,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7469,7 +7825,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7482,7 +7838,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -7518,7 +7874,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7530,7 +7886,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7543,7 +7899,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -7594,7 +7950,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7606,7 +7962,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7619,7 +7975,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -7683,7 +8039,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7695,7 +8051,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7708,7 +8064,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -7780,7 +8136,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7792,7 +8148,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7805,7 +8161,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -7841,7 +8197,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7853,7 +8209,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7866,7 +8222,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -7961,7 +8317,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7973,7 +8329,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7986,7 +8342,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -8150,7 +8506,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8162,7 +8518,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8175,7 +8531,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -8203,7 +8559,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8571,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8584,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -8252,7 +8608,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8264,7 +8620,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8277,7 +8633,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -8314,7 +8670,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8326,7 +8682,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8339,7 +8695,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -8775,15 +9131,37 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\vRumorAtNode\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
-	"\x04node\x18\x03 \x01(\tR\x04node\"_\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\"\xec\x01\n" +
 	"\x0eExplainRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x123\n" +
-	"\x05rumor\x18\x02 \x01(\v2\x1d.peerster.v1alpha.RumorAtNodeR\x05rumor\"\xb1\x01\n" +
+	"\x05rumor\x18\x02 \x01(\v2\x1d.peerster.v1alpha.RumorAtNodeR\x05rumor\x12N\n" +
+	"\x0fprivate_message\x18\x03 \x01(\v2%.peerster.v1alpha.PrivateMessageQueryR\x0eprivateMessage\x12;\n" +
+	"\bdownload\x18\x04 \x01(\v2\x1f.peerster.v1alpha.DownloadQueryR\bdownload\"c\n" +
+	"\x13PrivateMessageQuery\x12\x16\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12 \n" +
+	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"?\n" +
+	"\rDownloadQuery\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1a\n" +
+	"\bmetahash\x18\x02 \x01(\tR\bmetahash\"\xb2\x02\n" +
+	"\bDelivery\x128\n" +
+	"\x06status\x18\x01 \x01(\x0e2 .peerster.v1alpha.DeliveryStatusR\x06status\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x16\n" +
+	"\x06origin\x18\x03 \x01(\tR\x06origin\x12 \n" +
+	"\vdestination\x18\x04 \x01(\tR\vdestination\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\x12\x1a\n" +
+	"\bmetahash\x18\x06 \x01(\tR\bmetahash\x12\x12\n" +
+	"\x04path\x18\a \x03(\tR\x04path\x121\n" +
+	"\x04link\x18\b \x01(\v2\x1d.peerster.v1alpha.NetworkLinkR\x04link\x12\x19\n" +
+	"\bfault_id\x18\t \x01(\tR\afaultId\"\xed\x01\n" +
 	"\x0fExplainResponse\x12\x1c\n" +
 	"\tconverged\x18\x01 \x01(\bR\tconverged\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x129\n" +
 	"\amissing\x18\x03 \x03(\v2\x1f.peerster.v1alpha.MissingRumorsR\amissing\x12#\n" +
-	"\rmissing_count\x18\x04 \x01(\x04R\fmissingCount\"\xea\x01\n" +
+	"\rmissing_count\x18\x04 \x01(\x04R\fmissingCount\x12:\n" +
+	"\n" +
+	"deliveries\x18\x05 \x03(\v2\x1a.peerster.v1alpha.DeliveryR\n" +
+	"deliveries\"\xea\x01\n" +
 	"\rMissingRumors\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x19\n" +
@@ -8965,7 +9343,21 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x1aOBSTACLE_KIND_LINK_FAILURE\x10\x05\x12\x1d\n" +
 	"\x19OBSTACLE_KIND_PACKET_LOSS\x10\x06\x12\x19\n" +
 	"\x15OBSTACLE_KIND_WAITING\x10\a\x12\x1b\n" +
-	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*[\n" +
+	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*\x8f\x03\n" +
+	"\x0eDeliveryStatus\x12\x1f\n" +
+	"\x1bDELIVERY_STATUS_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17DELIVERY_STATUS_ARRIVED\x10\x01\x12\x1d\n" +
+	"\x19DELIVERY_STATUS_IN_FLIGHT\x10\x02\x12\x1c\n" +
+	"\x18DELIVERY_STATUS_NO_ROUTE\x10\x03\x12 \n" +
+	"\x1cDELIVERY_STATUS_ROUTING_LOOP\x10\x04\x12\x1d\n" +
+	"\x19DELIVERY_STATUS_HOP_LIMIT\x10\x05\x12 \n" +
+	"\x1cDELIVERY_STATUS_LINK_FAILURE\x10\x06\x12\x1f\n" +
+	"\x1bDELIVERY_STATUS_PACKET_LOSS\x10\a\x12\x1d\n" +
+	"\x19DELIVERY_STATUS_NODE_DOWN\x10\b\x12\x1f\n" +
+	"\x1bDELIVERY_STATUS_NODE_PAUSED\x10\t\x12\"\n" +
+	"\x1eDELIVERY_STATUS_FILE_NOT_FOUND\x10\n" +
+	"\x12\x1a\n" +
+	"\x16DELIVERY_STATUS_FAILED\x10\v*[\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
@@ -9021,8 +9413,8 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 	return file_peerster_v1alpha_network_proto_rawDescData
 }
 
-var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 111)
+var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -9031,335 +9423,344 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEventKind)(0),                 // 4: peerster.v1alpha.NetworkEventKind
 	(ProgramInterface)(0),                 // 5: peerster.v1alpha.ProgramInterface
 	(ObstacleKind)(0),                     // 6: peerster.v1alpha.ObstacleKind
-	(Outcome)(0),                          // 7: peerster.v1alpha.Outcome
-	(*Network)(nil),                       // 8: peerster.v1alpha.Network
-	(*NetworkNode)(nil),                   // 9: peerster.v1alpha.NetworkNode
-	(*NetworkLink)(nil),                   // 10: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),                 // 11: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),                 // 12: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),                    // 13: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),                  // 14: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),                   // 15: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),              // 16: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),                // 17: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),                // 18: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),              // 19: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),                     // 20: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                         // 21: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),                 // 22: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),               // 23: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                       // 24: peerster.v1alpha.NewNode
-	(*Topology)(nil),                      // 25: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                      // 26: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),                  // 27: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),          // 28: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),                  // 29: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 30: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 31: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 32: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 33: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 34: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 35: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 36: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 37: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 38: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 39: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 40: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 41: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 42: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 43: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 44: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 45: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 46: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 47: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 48: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 49: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 50: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 51: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 52: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 53: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 54: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 55: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 56: peerster.v1alpha.RemoveLinksResponse
-	(*AddFaultsRequest)(nil),              // 57: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 58: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 59: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 60: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 61: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 62: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 63: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),                    // 64: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 65: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 66: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 67: peerster.v1alpha.RunTimelineRequest
-	(*RunTimelineResponse)(nil),           // 68: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 69: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 70: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 71: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 72: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 73: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 74: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 75: peerster.v1alpha.RunUntilResponse
-	(*SetSpeedRequest)(nil),               // 76: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 77: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 78: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 79: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 80: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 81: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 82: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 83: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 84: peerster.v1alpha.NetworkEvent
-	(*PacketEvent)(nil),                   // 85: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 86: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 87: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 88: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 89: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 90: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 91: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 92: peerster.v1alpha.ExplainRequest
-	(*ExplainResponse)(nil),               // 93: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 94: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 95: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 96: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 97: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 98: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 99: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 100: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 101: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 102: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 103: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 104: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 105: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 106: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 107: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 108: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 109: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 110: peerster.v1alpha.NetworkReport
-	(*CoverageTime)(nil),                  // 111: peerster.v1alpha.CoverageTime
-	(*GetReplayRequest)(nil),              // 112: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 113: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 114: peerster.v1alpha.Replay
-	nil,                                   // 115: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 116: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 117: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 118: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 119: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 120: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 121: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 122: peerster.v1.VersionVectorEntry
-	(peersterv1.EventKind)(0),             // 123: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 124: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 125: peerster.v1.TraceEvent
+	(DeliveryStatus)(0),                   // 7: peerster.v1alpha.DeliveryStatus
+	(Outcome)(0),                          // 8: peerster.v1alpha.Outcome
+	(*Network)(nil),                       // 9: peerster.v1alpha.Network
+	(*NetworkNode)(nil),                   // 10: peerster.v1alpha.NetworkNode
+	(*NetworkLink)(nil),                   // 11: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 12: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 13: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 14: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 15: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 16: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 17: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 18: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 19: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 20: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 21: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 22: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 23: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 24: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 25: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 26: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 27: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 28: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 29: peerster.v1alpha.CreateNetworkRequest
+	(*AttachedNode)(nil),                  // 30: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 31: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 32: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 33: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 34: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 35: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 36: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 37: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 38: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 39: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 40: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 41: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 42: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 43: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 44: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 45: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 46: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 47: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 48: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 49: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 50: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 51: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 52: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 53: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 54: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 55: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 56: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 57: peerster.v1alpha.RemoveLinksResponse
+	(*AddFaultsRequest)(nil),              // 58: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 59: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 60: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 61: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 62: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 63: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 64: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 65: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 66: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 67: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 68: peerster.v1alpha.RunTimelineRequest
+	(*RunTimelineResponse)(nil),           // 69: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 70: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 71: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 72: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 73: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 74: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 75: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 76: peerster.v1alpha.RunUntilResponse
+	(*SetSpeedRequest)(nil),               // 77: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 78: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 79: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 80: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 81: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 82: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 83: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 84: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 85: peerster.v1alpha.NetworkEvent
+	(*PacketEvent)(nil),                   // 86: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 87: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 88: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 89: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 90: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 91: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 92: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 93: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 94: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 95: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 96: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 97: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 98: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 99: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 100: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 101: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 102: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 103: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 104: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 105: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 106: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 107: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 108: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 109: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 110: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 111: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 112: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 113: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 114: peerster.v1alpha.NetworkReport
+	(*CoverageTime)(nil),                  // 115: peerster.v1alpha.CoverageTime
+	(*GetReplayRequest)(nil),              // 116: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 117: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 118: peerster.v1alpha.Replay
+	nil,                                   // 119: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 120: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 121: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 122: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 123: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 124: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 125: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 126: peerster.v1.VersionVectorEntry
+	(peersterv1.EventKind)(0),             // 127: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 128: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 129: peerster.v1.TraceEvent
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	119, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	120, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	123, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	124, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	11,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	119, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	14,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	15,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	16,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	119, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	119, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	119, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	119, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	119, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	119, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	119, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	12,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	17,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	13,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	18,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	19,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	20,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	119, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	119, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	119, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	119, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	22,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	12,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	123, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	15,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	16,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	17,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	123, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	123, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	123, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	123, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	123, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	123, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	123, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	13,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	18,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	14,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	19,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	20,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	21,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	123, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	123, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	123, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	123, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	23,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	115, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	23,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	10,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	13,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	119, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	24,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	11,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	14,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
 	0,   // 34: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	25,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	26,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	24,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	116, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	27,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	23,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	117, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	29,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	8,   // 43: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	8,   // 44: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	8,   // 45: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	9,   // 46: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	10,  // 47: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	21,  // 48: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	121, // 49: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	9,   // 50: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	10,  // 51: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	24,  // 52: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	9,   // 53: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 54: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 55: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 56: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	26,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	27,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	25,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	120, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	28,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	24,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	121, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	30,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	9,   // 43: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	9,   // 44: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	9,   // 45: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	10,  // 46: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	11,  // 47: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	22,  // 48: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	125, // 49: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	10,  // 50: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	11,  // 51: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	25,  // 52: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	10,  // 53: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 54: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 55: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 56: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 57: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	9,   // 58: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 59: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 60: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	10,  // 61: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	10,  // 62: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	21,  // 63: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	21,  // 64: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	11,  // 65: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	10,  // 58: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 59: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 60: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 61: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	11,  // 62: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	22,  // 63: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	22,  // 64: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	12,  // 65: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
 	2,   // 66: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	119, // 67: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	21,  // 68: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	64,  // 69: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	11,  // 70: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	65,  // 71: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	11,  // 72: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 73: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	24,  // 74: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	11,  // 75: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	10,  // 76: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	10,  // 77: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	63,  // 78: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	66,  // 79: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	119, // 80: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	119, // 81: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	119, // 82: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	11,  // 83: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	122, // 84: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	80,  // 85: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	71,  // 86: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	72,  // 87: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	73,  // 88: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	119, // 89: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	119, // 90: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	119, // 91: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	119, // 92: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	122, // 93: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	123, // 67: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	22,  // 68: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	65,  // 69: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	12,  // 70: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	66,  // 71: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	12,  // 72: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 73: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	25,  // 74: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	12,  // 75: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 76: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	11,  // 77: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	64,  // 78: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	67,  // 79: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	123, // 80: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	123, // 81: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	123, // 82: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	12,  // 83: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	126, // 84: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	81,  // 85: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	72,  // 86: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	73,  // 87: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	74,  // 88: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	123, // 89: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	123, // 90: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	123, // 91: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	123, // 92: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	126, // 93: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	4,   // 94: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	123, // 95: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	80,  // 96: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	119, // 97: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	124, // 98: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	83,  // 99: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	90,  // 100: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	84,  // 101: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	119, // 102: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	85,  // 103: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	86,  // 104: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	127, // 95: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	81,  // 96: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	123, // 97: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	128, // 98: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	84,  // 99: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	91,  // 100: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	85,  // 101: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	123, // 102: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	86,  // 103: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	87,  // 104: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
 	3,   // 105: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	87,  // 106: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	88,  // 107: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	125, // 108: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	119, // 109: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	119, // 110: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	119, // 111: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	89,  // 112: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	91,  // 113: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	94,  // 114: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	95,  // 115: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 116: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	10,  // 117: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	119, // 118: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	119, // 119: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	96,  // 120: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	96,  // 121: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	101, // 122: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	119, // 123: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	119, // 124: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	110, // 125: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	106, // 126: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	7,   // 127: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	107, // 128: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	118, // 129: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	119, // 130: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	109, // 131: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	108, // 132: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	119, // 133: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	119, // 134: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 135: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	119, // 136: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	111, // 137: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	89,  // 138: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	119, // 139: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	119, // 140: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	114, // 141: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	28,  // 142: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	66,  // 143: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	119, // 144: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	28,  // 145: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	31,  // 146: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	33,  // 147: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	35,  // 148: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	37,  // 149: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	39,  // 150: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	41,  // 151: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	43,  // 152: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	45,  // 153: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	47,  // 154: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	49,  // 155: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	51,  // 156: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	53,  // 157: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	55,  // 158: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	57,  // 159: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	59,  // 160: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	61,  // 161: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	67,  // 162: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	69,  // 163: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	74,  // 164: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	76,  // 165: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	78,  // 166: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	81,  // 167: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	92,  // 168: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	97,  // 169: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	99,  // 170: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	102, // 171: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	104, // 172: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	112, // 173: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	30,  // 174: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	32,  // 175: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	34,  // 176: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	36,  // 177: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	38,  // 178: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	40,  // 179: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	42,  // 180: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	44,  // 181: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	46,  // 182: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	48,  // 183: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	50,  // 184: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	52,  // 185: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	54,  // 186: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	56,  // 187: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	58,  // 188: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	60,  // 189: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	62,  // 190: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	68,  // 191: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	70,  // 192: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	75,  // 193: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	77,  // 194: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	79,  // 195: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	82,  // 196: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	93,  // 197: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	98,  // 198: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	100, // 199: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	103, // 200: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	105, // 201: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	113, // 202: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	174, // [174:203] is the sub-list for method output_type
-	145, // [145:174] is the sub-list for method input_type
-	145, // [145:145] is the sub-list for extension type_name
-	145, // [145:145] is the sub-list for extension extendee
-	0,   // [0:145] is the sub-list for field type_name
+	88,  // 106: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	89,  // 107: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	129, // 108: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	123, // 109: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	123, // 110: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	123, // 111: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	90,  // 112: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	92,  // 113: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	94,  // 114: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	95,  // 115: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 116: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	11,  // 117: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	98,  // 118: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	96,  // 119: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	99,  // 120: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 121: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	11,  // 122: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	123, // 123: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	123, // 124: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	100, // 125: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	100, // 126: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	105, // 127: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	123, // 128: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	123, // 129: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	114, // 130: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	110, // 131: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	8,   // 132: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	111, // 133: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	122, // 134: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	123, // 135: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	113, // 136: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	112, // 137: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	123, // 138: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	123, // 139: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 140: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	123, // 141: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	115, // 142: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	90,  // 143: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	123, // 144: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	123, // 145: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	118, // 146: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	29,  // 147: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	67,  // 148: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	123, // 149: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	29,  // 150: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	32,  // 151: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	34,  // 152: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	36,  // 153: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	38,  // 154: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	40,  // 155: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	42,  // 156: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	44,  // 157: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	46,  // 158: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	48,  // 159: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	50,  // 160: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	52,  // 161: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	54,  // 162: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	56,  // 163: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	58,  // 164: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	60,  // 165: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	62,  // 166: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	68,  // 167: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	70,  // 168: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	75,  // 169: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	77,  // 170: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	79,  // 171: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	82,  // 172: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	93,  // 173: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	101, // 174: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	103, // 175: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	106, // 176: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	108, // 177: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	116, // 178: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	31,  // 179: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	33,  // 180: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	35,  // 181: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	37,  // 182: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	39,  // 183: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	41,  // 184: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	43,  // 185: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	45,  // 186: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	47,  // 187: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	49,  // 188: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	51,  // 189: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	53,  // 190: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	55,  // 191: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	57,  // 192: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	59,  // 193: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	61,  // 194: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	63,  // 195: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	69,  // 196: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	71,  // 197: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	76,  // 198: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	78,  // 199: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	80,  // 200: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	83,  // 201: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	97,  // 202: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	102, // 203: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	104, // 204: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	107, // 205: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	109, // 206: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	117, // 207: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	179, // [179:208] is the sub-list for method output_type
+	150, // [150:179] is the sub-list for method input_type
+	150, // [150:150] is the sub-list for extension type_name
+	150, // [150:150] is the sub-list for extension extendee
+	0,   // [0:150] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -9430,8 +9831,8 @@ func file_peerster_v1alpha_network_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
-			NumEnums:      8,
-			NumMessages:   111,
+			NumEnums:      9,
+			NumMessages:   114,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

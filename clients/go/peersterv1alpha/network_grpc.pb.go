@@ -236,9 +236,16 @@ type NetworkServiceClient interface {
 	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
 	// - UNAVAILABLE (CLOSED): The network was deleted.
 	WatchNetwork(ctx context.Context, in *WatchNetworkRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchNetworkResponse], error)
-	// Explains why a node is missing a rumor, or why the network has not converged.
+	// Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+	// has not converged.
 	//
-	// The response contains both a human-readable description and structured data.
+	// The response contains both a human-readable description and structured data. The server retains the paths of the
+	// last 1,000 private messages and the last 1,000 downloads.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+	// - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
 	// Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
 	// rumor.
@@ -734,9 +741,16 @@ type NetworkServiceServer interface {
 	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
 	// - UNAVAILABLE (CLOSED): The network was deleted.
 	WatchNetwork(*WatchNetworkRequest, grpc.ServerStreamingServer[WatchNetworkResponse]) error
-	// Explains why a node is missing a rumor, or why the network has not converged.
+	// Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+	// has not converged.
 	//
-	// The response contains both a human-readable description and structured data.
+	// The response contains both a human-readable description and structured data. The server retains the paths of the
+	// last 1,000 private messages and the last 1,000 downloads.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+	// - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
 	// Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
 	// rumor.

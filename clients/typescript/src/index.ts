@@ -12,6 +12,7 @@ export type { Node as NodeInfo } from '../../../src/gen/peerster/v1/node.js';
 export * from '../../../src/gen/peerster/v1/node.js';
 export * as network from '../../../src/gen/peerster/v1alpha/network.js';
 export {
+  DeliveryStatus,
   NetworkEngine,
   NetworkEventKind,
   NodeState,

@@ -438,6 +438,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 
   /**
    * Explains why the network has not converged, both as text (`description`) and as structured data (`missing`).
+   * The result also lists the private messages and downloads that have not arrived (`deliveries`).
    *
    * @param rumor - If set, explains only why this rumor has not reached this node.
    */
@@ -446,6 +447,30 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     options: CallOptions = {},
   ): Promise<ExplainResponse> {
     return this.rpc.explain({ network: this.name, rumor }, options);
+  }
+
+  /**
+   * Explains what happened to recent private messages. Each entry of `deliveries` has a message's path and outcome.
+   *
+   * @param privateMessage - Selects the messages by sender, destination and payload. Default: all private messages.
+   */
+  explainPrivate(
+    privateMessage: { readonly origin?: string; readonly destination?: string; readonly text?: string } = {},
+    options: CallOptions = {},
+  ): Promise<ExplainResponse> {
+    return this.rpc.explain({ network: this.name, privateMessage }, options);
+  }
+
+  /**
+   * Explains why a node's downloads have stalled or failed. `deliveries` has one entry per download and source.
+   *
+   * @param download - The downloading node and, to select a single download, the file's metahash.
+   */
+  explainDownload(
+    download: { readonly node: string; readonly metahash?: string },
+    options: CallOptions = {},
+  ): Promise<ExplainResponse> {
+    return this.rpc.explain({ network: this.name, download }, options);
   }
 
   /**

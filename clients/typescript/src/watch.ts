@@ -184,11 +184,12 @@ async function awaitNextMessage(
     throw error;
   });
   if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || options.signal?.aborted) return;
-  throw timeoutError(timeout);
+  throw timeoutError(timeout, page.explanation);
 }
 
-function timeoutError(timeout: number): PeersterError {
-  return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', `no message arrived within ${timeout} ms`);
+function timeoutError(timeout: number, explanation = ''): PeersterError {
+  const message = `no message arrived within ${timeout} ms${explanation && `: ${explanation}`}`;
+  return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', message);
 }
 
 /**

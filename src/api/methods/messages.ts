@@ -79,6 +79,7 @@ function readPage(context: ReadonlyServiceContext, request: ListMessagesRequest)
     messages: found.map(context.messageAt),
     nextPageToken: hasMore ? resumeTokenAt(newestFirst ? position + 2 : position) : '',
     resumeToken: resumeTokenAt(newestFirst ? Math.max(0, start + 1) : position),
+    explanation: '',
   };
 }
 

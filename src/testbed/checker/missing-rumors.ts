@@ -169,6 +169,12 @@ export class DeliveryObstacleFinder {
     return [inFlight, ...this.findLossyLinks(missing.node, hops.byNode)].slice(0, MAX_OBSTACLES);
   }
 
+  /** Returns the obstacles that separate two nodes that are up or, if a path connects them, its length in hops. */
+  findBetween(from: number, to: number): readonly DeliveryObstacle[] | number {
+    const { byNode, isComplete } = hopsFrom(this.engine, [from], (a, b) => !this.isLinkDown(a, b));
+    return byNode[to] === -1 && isComplete ? this.findBoundaryFailures(to) : (byNode[to] as number);
+  }
+
   private locate({ origin, first }: MissingRumor): {
     readonly holders: readonly number[];
     readonly hops: HopDistances;
@@ -285,7 +291,7 @@ interface LinkLoss {
   readonly faults: readonly string[];
 }
 
-function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
+export function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
   const lossRates = faults
     .map(({ id, fault }) => ({ id, lossRate: lossRateOf(fault) }))
     .filter(({ lossRate }) => lossRate > 0);
@@ -368,6 +374,6 @@ function formatNoPath(unavailableNodes: readonly string[]): string {
   return `every path goes through nodes that are down or paused: ${formatNames(unavailableNodes)}`;
 }
 
-function formatFaults(faults: readonly string[]): string {
+export function formatFaults(faults: readonly string[]): string {
   return faults.length === 0 ? '' : ` (${faults.length === 1 ? 'fault' : 'faults'} ${formatNames(faults)})`;
 }

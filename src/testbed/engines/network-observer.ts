@@ -4,10 +4,14 @@
 import { type DropReason, EVENT_KINDS, type EventKind, type NodeEvent } from '../../core/protocol/events.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
+import type { Bundle } from '../../wire/codec.js';
 import type { SocketAddress } from '../scenario/courses/course.js';
 
 /** The kind of a datagram, as named in the packet counters. */
 export type PacketKind = string;
+
+/** The contents of a datagram, in encoded form unless the emulator passes the packet as an object. */
+export type SentPacket = Packet | Bundle | Uint8Array;
 
 /**
  * An observer of a running network. Nodes are identified by index, and times are network times in milliseconds. All
@@ -20,8 +24,18 @@ export interface NetworkObserver {
    * @param bytes Size without IP and UDP headers.
    * @param delay Transit time in milliseconds, or DROP.
    * @param rumors Number of rumors in the datagram.
+   * @param packet The datagram's contents. Attached nodes report them only for unicast packets, without file data.
    */
-  onPacket?(at: number, from: number, to: number, kind: PacketKind, bytes: number, delay: number, rumors: number): void;
+  onPacket?(
+    at: number,
+    from: number,
+    to: number,
+    kind: PacketKind,
+    bytes: number,
+    delay: number,
+    rumors: number,
+    packet?: SentPacket,
+  ): void;
   /**
    * Called when a node accepts a rumor. `from` is the sending node, -1 at the origin, or -2 if the sender of an
    * external node's message is unknown.
@@ -90,8 +104,17 @@ export class NetworkObservers {
     return this.kinds.size > 0 && this.kinds.has(kind);
   }
 
-  onPacket(at: number, from: number, to: number, kind: PacketKind, bytes: number, delay: number, rumors: number): void {
-    for (const observer of this.packetObservers) observer.onPacket?.(at, from, to, kind, bytes, delay, rumors);
+  onPacket(
+    at: number,
+    from: number,
+    to: number,
+    kind: PacketKind,
+    bytes: number,
+    delay: number,
+    rumors: number,
+    packet?: SentPacket,
+  ): void {
+    for (const observer of this.packetObservers) observer.onPacket?.(at, from, to, kind, bytes, delay, rumors, packet);
     this.notifyListeners();
   }
 

@@ -402,7 +402,7 @@ async function awaitMessage(
     ? await engine.time.until(makeUnreadCheck(engine, request), limit, AbortSignal.any([call.signal, hosted.closing]))
     : await awaitBatch(hosted, request, call, limit);
   const resumeToken = request.pageToken === '' ? INITIAL_TOKEN : request.pageToken;
-  return { messages: [], nextPageToken: hasMessage ? resumeToken : '', resumeToken };
+  return { messages: [], nextPageToken: hasMessage ? resumeToken : '', resumeToken, explanation: '' };
 }
 
 /**

@@ -21,6 +21,7 @@ import type {
 } from '../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { VERSION } from '../../version.js';
+import { UnicastTracer } from '../checker/unicast-tracer.js';
 import type { Digest } from '../engines/digest.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
@@ -70,6 +71,7 @@ export class HostedNetwork {
   readonly nodeRoutes: NodeRoutes;
   readonly epochs: EpochTracker;
   readonly lines: OutputLineStore;
+  readonly tracer: UnicastTracer;
   readonly programs: ProgramPolicy;
   readonly digest: Digest | undefined;
   /** The dissemination strategy of nodes that do not specify their own. */
@@ -110,6 +112,8 @@ export class HostedNetwork {
     this.epochs = new EpochTracker(engine, this.hasStorage);
     this.nodeRoutes = new NodeRoutes(engine, this.commands, this.epochs);
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
+    this.tracer = new UnicastTracer(engine, faults);
+    engine.observe(this.tracer);
     this.random = new Random(engine.seed).fork('requests');
     // Every waiting call may add a listener, so disable the listener limit.
     setMaxListeners(0, this.closeController.signal);

@@ -30,6 +30,7 @@ import { checkAllNodesMethod } from './all-nodes.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
 import { describeCreationWarnings, openOrCreateNetwork } from './methods/create-network.js';
+import { explain, withExplanations } from './methods/explain.js';
 import {
   getReplay,
   getReport,
@@ -39,7 +40,7 @@ import {
   listOutputLines,
   listRumors,
 } from './methods/queries.js';
-import { advance, awaitConverged, explainMissingRumors, runUntil } from './methods/run-until.js';
+import { advance, awaitConverged, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage, toTimelineCommand } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
 import { saveAfterCommand } from './persistence.js';
@@ -117,7 +118,7 @@ function queryMethods(networks: NetworkRegistry, find: FindNetwork) {
     listLinks: (request) => listLinks(find(request), request),
     listFaults: (request, call) => listFaults(find(request), request, call),
     watchNetwork: (request, call) => watchNetwork(find(request), request, call),
-    explain: (request) => explainMissingRumors(find(request), request.rumor),
+    explain: (request, call) => explain(find(request), request, call),
     listRumors: (request, call) => listRumors(find(request), request, call),
     getRumor: (request, call) => getRumor(find(request), request, call),
     listOutputLines: (request, call) => listOutputLines(find(request), request, call),
@@ -317,13 +318,14 @@ function isServerHealthCall(path: string, { metadata }: CallContext): boolean {
 }
 
 /** Returns the route for a call. Throws the errors of `findNode`, and CLOSED if the node is unavailable. */
-function findRoute(networks: NetworkRegistry, path: string, call: CallContext): NodeRoute {
+function findRoute(networks: NetworkRegistry, path: string, call: CallContext): Pick<NodeRoute, 'call'> {
   if (isForAllNodes(call)) {
     checkAllNodesMethod(path);
-    return findNetwork(networks, call).allNodes;
+    const hosted = findNetwork(networks, call);
+    return withExplanations(hosted, undefined, hosted.allNodes);
   }
   const { hosted, node } = findNode(networks, call);
-  return hosted.nodeRoutes.to(node);
+  return withExplanations(hosted, hosted.engine.names[node], hosted.nodeRoutes.to(node));
 }
 
 function isForAllNodes({ metadata }: CallContext): boolean {

@@ -15,6 +15,7 @@ Example:
 from peerster import faults
 from peerster._creation import ExternalProgram, ProgramLimits
 from peerster.enums import (
+    DeliveryStatus,
     Engine,
     EventKind,
     FaultKind,
@@ -41,6 +42,7 @@ from peerster.sync.sweep import sweep
 from peerster.sync.watch import Watch
 
 __all__ = [
+    "DeliveryStatus",
     "Download",
     "Engine",
     "EventKind",

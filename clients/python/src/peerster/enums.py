@@ -215,6 +215,34 @@ class FaultKind(_StrEnum):
     """Slow packet processing at a node."""
 
 
+class DeliveryStatus(_StrEnum):
+    """The outcome of a private message or a download."""
+
+    UNSPECIFIED = "unspecified"
+    ARRIVED = "arrived"
+    """The message reached its destination, or the download is complete."""
+    IN_FLIGHT = "in_flight"
+    """The packet is still traveling, or the download is making progress."""
+    NO_ROUTE = "no_route"
+    """The last node of the path had no route."""
+    ROUTING_LOOP = "routing_loop"
+    """The packet returned to a node that had already forwarded it."""
+    HOP_LIMIT = "hop_limit"
+    """The destination is farther away than the hop limit allows."""
+    LINK_FAILURE = "link_failure"
+    """The packet was sent on a link that was removed or that dropped all packets."""
+    PACKET_LOSS = "packet_loss"
+    """The packet was lost on a link that drops some packets."""
+    NODE_DOWN = "node_down"
+    """The packet was sent to a node that was down, or the downloading node is down."""
+    NODE_PAUSED = "node_paused"
+    """The packet is waiting for a paused node, or the downloading node is paused."""
+    FILE_NOT_FOUND = "file_not_found"
+    """The source does not have the file or the requested part of it."""
+    FAILED = "failed"
+    """The download was canceled, or it failed because of a corrupt file or a disk error."""
+
+
 class ObstacleKind(_StrEnum):
     """Why a rumor has not reached a node."""
 

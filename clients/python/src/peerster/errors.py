@@ -95,11 +95,10 @@ def client_closed(message: str = _CLOSED_MESSAGE) -> PeersterError:
     return PeersterError(grpc.StatusCode.CANCELLED, message, _CLIENT_CLOSED)
 
 
-def timed_out(deadline: Deadline) -> PeersterError:
+def timed_out(deadline: Deadline, explanation: str = "") -> PeersterError:
     """Returns the error for a stream that produced no response before the deadline."""
-    return PeersterError(
-        grpc.StatusCode.DEADLINE_EXCEEDED, f"nothing was received within {deadline.seconds:g} s", "TIMED_OUT"
-    )
+    message = f"nothing was received within {deadline.seconds:g} s{explanation and f': {explanation}'}"
+    return PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, message, "TIMED_OUT")
 
 
 _READ_ONLY_PREFIXES = ("Get", "List", "Watch", "Await", "Explain")

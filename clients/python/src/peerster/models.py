@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from peerster.enums import (
+    DeliveryStatus,
     Engine,
     EventKind,
     FaultKind,
@@ -579,20 +580,49 @@ class MissingRumors:
 
 
 @dataclass(frozen=True)
+class Delivery:
+    """What happened to a private message, or to the transfer of a file from one source.
+
+    Attributes:
+        status: The outcome or, if the message or file has not arrived, the cause.
+        description: Human-readable summary.
+        origin: Name of the node that sent the message or downloads the file.
+        destination: Name of the message's destination or the download's source.
+        text: Payload of the private message. Empty for a download.
+        metahash: Identifier of the downloaded file. Empty for a private message.
+        path: Names of the nodes that the packet reached. For a download, a request is followed by its reply.
+        link: Link on which the packet was lost, with the sender first.
+        fault_id: Identifier of the responsible fault, if any.
+    """
+
+    status: DeliveryStatus
+    description: str
+    origin: str
+    destination: str
+    text: str
+    metahash: str
+    path: list[str]
+    link: Link | None
+    fault_id: str
+
+
+@dataclass(frozen=True)
 class Explanation:
     """The result of ``Network.explain``. ``str()`` returns the description.
 
     Attributes:
-        converged: True if no rumor is missing.
-        description: Human-readable explanation, with one line per range of missing rumors.
+        converged: True if no rumor is missing or, for private messages and downloads, if all of them have arrived.
+        description: Human-readable explanation, with one line per range of missing rumors and per delivery.
         missing: The first 100 ranges of missing rumors.
         missing_count: Total number of ranges.
+        deliveries: The outcomes of the last 20 matching private messages and downloads.
     """
 
     converged: bool
     description: str
     missing: list[MissingRumors]
     missing_count: int
+    deliveries: list[Delivery]
 
     def __str__(self) -> str:
         return self.description

@@ -73,6 +73,8 @@ def _network_sections(network: Network) -> list[tuple[str, str]]:
     explanation = network.explain()
     if not explanation.converged:
         sections.append((f"{title}, missing rumors", explanation.description))
+    elif explanation.deliveries:
+        sections.append((f"{title}, undelivered private messages and downloads", explanation.description))
     return sections
 
 

@@ -38,8 +38,9 @@ async function describeNetwork(network: Network): Promise<string> {
     const lines = await network.output(name, MAX_LINES_SHOWN, { notable: true, ...options }).catch(() => []);
     parts.push(...formatOutput(name, lines));
   }
-  const { converged, description } = await network.explain(undefined, options);
-  if (!converged) parts.push('missing rumors:', `  ${description.replaceAll('\n', '\n  ')}`);
+  const { converged, description, deliveries } = await network.explain(undefined, options);
+  const heading = converged ? 'undelivered private messages and downloads:' : 'missing rumors:';
+  if (!converged || deliveries.length > 0) parts.push(heading, `  ${description.replaceAll('\n', '\n  ')}`);
   const engine = networkEngineToJSON(summary?.engine ?? NetworkEngine.NETWORK_ENGINE_UNSPECIFIED)
     .replace('NETWORK_ENGINE_', '')
     .toLowerCase();

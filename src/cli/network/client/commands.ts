@@ -416,16 +416,23 @@ async function listNodes({ networks, network, flags, io }: HandlerContext): Prom
   );
 }
 
-/** Explains why one node is missing a rumor or, without arguments, which rumors are missing across the network. */
+/** Explains a rumor, private messages or downloads or, without arguments, everything that has not arrived. */
 export async function explain({ networks, network }: HandlerContext, words: readonly string[]): Promise<HandlerOutput> {
-  const [origin = '', id = '', node = ''] = words;
-  if (words.length !== 0 && (words.length !== 3 || !/^[1-9]\d{0,9}$/.test(id)))
-    throw new UsageError(
-      'invalid arguments: expected ORIGIN ID NODE (for example "explain alice 1 n7"), or no arguments to list all missing rumors',
-    );
-  const rumor = words.length === 0 ? undefined : { origin, id: Number(id), node };
-  const response = await networks.explain({ network, rumor });
+  const response = await networks.explain({ network, ...parseExplainSubject(words) });
   return [api.ExplainResponse.toJSON(response), response.description];
+}
+
+function parseExplainSubject(words: readonly string[]): api.DeepPartial<api.ExplainRequest> {
+  const [first = '', second = '', third = ''] = words;
+  if (words.length === 0) return {};
+  if (words.length === 3 && /^[1-9]\d{0,9}$/.test(second))
+    return { rumor: { origin: first, id: Number(second), node: third } };
+  if (first === 'private' && words.length <= 3) return { privateMessage: { origin: second, destination: third } };
+  if (first === 'download' && second !== '' && words.length <= 3)
+    return { download: { node: second, metahash: third } };
+  throw new UsageError(
+    'invalid arguments: expected ORIGIN ID NODE (for example "explain alice 1 n7"), "private [ORIGIN [DESTINATION]]", "download NODE [METAHASH]", or no arguments to list everything that is missing',
+  );
 }
 
 /** Prints the metrics of a network, as a table or as the JSON report that the server produces. */

@@ -135,9 +135,14 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'explain',
     group: INSPECTION,
-    summary: 'explain which rumors have not been delivered and why',
-    args: [['[rumor...]', 'rumor and node to explain, given as ORIGIN ID NODE (default: all missing rumors)']],
-    examples: ['explain', 'explain n1 1 n7'],
+    summary: 'explain why messages or downloads have not arrived',
+    args: [
+      [
+        '[subject...]',
+        'what to explain: "ORIGIN ID NODE" for a rumor, "private [ORIGIN [DESTINATION]]" or "download NODE [METAHASH]" (default: everything that has not arrived)',
+      ],
+    ],
+    examples: ['explain', 'explain n1 1 n7', 'explain private n1 n7', 'explain download n7'],
     loadHandler: async () => (await loadCommands()).explain,
   },
   {

@@ -715,6 +715,11 @@ export interface ListMessagesResponse {
    * continue without gaps or duplicates.
    */
   resumeToken: string;
+  /**
+   * A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
+   * this field, and only if `wait_timeout` expired. See NetworkService.Explain.
+   */
+  explanation: string;
 }
 
 /** Request message for NodeService.WatchRumors. */
@@ -3187,7 +3192,7 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
 };
 
 function createBaseListMessagesResponse(): ListMessagesResponse {
-  return { messages: [], nextPageToken: "", resumeToken: "" };
+  return { messages: [], nextPageToken: "", resumeToken: "", explanation: "" };
 }
 
 export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
@@ -3200,6 +3205,9 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     }
     if (message.resumeToken !== "") {
       writer.uint32(26).string(message.resumeToken);
+    }
+    if (message.explanation !== "") {
+      writer.uint32(34).string(message.explanation);
     }
     return writer;
   },
@@ -3241,6 +3249,14 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
             message.resumeToken = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.explanation = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3268,6 +3284,7 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
         : isSet(object.resume_token)
         ? globalThis.String(object.resume_token)
         : "",
+      explanation: isSet(object.explanation) ? globalThis.String(object.explanation) : "",
     };
   },
 
@@ -3282,6 +3299,9 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     if (message.resumeToken !== "") {
       obj.resumeToken = message.resumeToken;
     }
+    if (message.explanation !== "") {
+      obj.explanation = message.explanation;
+    }
     return obj;
   },
 
@@ -3293,6 +3313,7 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
     message.resumeToken = object.resumeToken ?? "";
+    message.explanation = object.explanation ?? "";
     return message;
   },
 };

@@ -196,6 +196,11 @@ export interface SentDatagram {
     | undefined;
   /** The number of rumors in the datagram. */
   rumorCount: number;
+  /**
+   * The encoded GossipPacket if it is a private message, a data request or a data reply, and empty otherwise. Each
+   * block in a data reply is truncated to one byte.
+   */
+  unicastPacket: Uint8Array;
 }
 
 /** Request message for AttachmentService.Detach. */
@@ -1397,7 +1402,15 @@ export const WatchDatagramsResponse: MessageFns<WatchDatagramsResponse> = {
 };
 
 function createBaseSentDatagram(): SentDatagram {
-  return { time: undefined, receiverIndex: 0, kind: "", sizeBytes: 0, delay: undefined, rumorCount: 0 };
+  return {
+    time: undefined,
+    receiverIndex: 0,
+    kind: "",
+    sizeBytes: 0,
+    delay: undefined,
+    rumorCount: 0,
+    unicastPacket: new Uint8Array(0),
+  };
 }
 
 export const SentDatagram: MessageFns<SentDatagram> = {
@@ -1419,6 +1432,9 @@ export const SentDatagram: MessageFns<SentDatagram> = {
     }
     if (message.rumorCount !== 0) {
       writer.uint32(48).uint32(message.rumorCount);
+    }
+    if (message.unicastPacket.length !== 0) {
+      writer.uint32(58).bytes(message.unicastPacket);
     }
     return writer;
   },
@@ -1484,6 +1500,14 @@ export const SentDatagram: MessageFns<SentDatagram> = {
             message.rumorCount = reader.uint32();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.unicastPacket = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1516,6 +1540,11 @@ export const SentDatagram: MessageFns<SentDatagram> = {
         : isSet(object.rumor_count)
         ? globalThis.Number(object.rumor_count)
         : 0,
+      unicastPacket: isSet(object.unicastPacket)
+        ? bytesFromBase64(object.unicastPacket)
+        : isSet(object.unicast_packet)
+        ? bytesFromBase64(object.unicast_packet)
+        : new Uint8Array(0),
     };
   },
 
@@ -1539,6 +1568,9 @@ export const SentDatagram: MessageFns<SentDatagram> = {
     if (message.rumorCount !== 0) {
       obj.rumorCount = Math.round(message.rumorCount);
     }
+    if (message.unicastPacket.length !== 0) {
+      obj.unicastPacket = base64FromBytes(message.unicastPacket);
+    }
     return obj;
   },
 
@@ -1555,6 +1587,7 @@ export const SentDatagram: MessageFns<SentDatagram> = {
       ? Duration.fromPartial(object.delay)
       : undefined;
     message.rumorCount = object.rumorCount ?? 0;
+    message.unicastPacket = object.unicastPacket ?? new Uint8Array(0);
     return message;
   },
 };
@@ -1903,6 +1936,31 @@ export interface AttachmentServiceClient<CallOptionsExt = {}> {
    * attached to the run.
    */
   detach(request: DeepPartial<DetachRequest>, options?: CallOptions & CallOptionsExt): Promise<DetachResponse>;
+}
+
+function bytesFromBase64(b64: string): Uint8Array {
+  if ((globalThis as any).Buffer) {
+    return Uint8Array.from((globalThis as any).Buffer.from(b64, "base64"));
+  } else {
+    const bin = globalThis.atob(b64);
+    const arr = new Uint8Array(bin.length);
+    for (let i = 0; i < bin.length; ++i) {
+      arr[i] = bin.charCodeAt(i);
+    }
+    return arr;
+  }
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  if ((globalThis as any).Buffer) {
+    return (globalThis as any).Buffer.from(arr).toString("base64");
+  } else {
+    const bin: string[] = [];
+    arr.forEach((byte) => {
+      bin.push(globalThis.String.fromCharCode(byte));
+    });
+    return globalThis.btoa(bin.join(""));
+  }
 }
 
 function floatToJson(value: number | null | undefined): number | string | null | undefined {

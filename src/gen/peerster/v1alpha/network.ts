@@ -518,6 +518,112 @@ export function obstacleKindToJSON(object: ObstacleKind): string {
   }
 }
 
+/** The outcome of a private message or a download. */
+export enum DeliveryStatus {
+  /** DELIVERY_STATUS_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  DELIVERY_STATUS_UNSPECIFIED = 0,
+  /** DELIVERY_STATUS_ARRIVED - The message reached its destination, or the download is complete. */
+  DELIVERY_STATUS_ARRIVED = 1,
+  /** DELIVERY_STATUS_IN_FLIGHT - The packet is still traveling, or the download is making progress. */
+  DELIVERY_STATUS_IN_FLIGHT = 2,
+  /** DELIVERY_STATUS_NO_ROUTE - The last node of the path had no route. */
+  DELIVERY_STATUS_NO_ROUTE = 3,
+  /** DELIVERY_STATUS_ROUTING_LOOP - The packet returned to a node that had already forwarded it. */
+  DELIVERY_STATUS_ROUTING_LOOP = 4,
+  /** DELIVERY_STATUS_HOP_LIMIT - The destination is farther away than the hop limit allows. */
+  DELIVERY_STATUS_HOP_LIMIT = 5,
+  /** DELIVERY_STATUS_LINK_FAILURE - The packet was sent on a link that was removed or that dropped all packets, for example in a partition. */
+  DELIVERY_STATUS_LINK_FAILURE = 6,
+  /** DELIVERY_STATUS_PACKET_LOSS - The packet was lost on a link that drops some packets. */
+  DELIVERY_STATUS_PACKET_LOSS = 7,
+  /** DELIVERY_STATUS_NODE_DOWN - The packet was sent to a node that was down, or the downloading node is down. */
+  DELIVERY_STATUS_NODE_DOWN = 8,
+  /** DELIVERY_STATUS_NODE_PAUSED - The packet is waiting for a paused node, or the downloading node is paused. */
+  DELIVERY_STATUS_NODE_PAUSED = 9,
+  /** DELIVERY_STATUS_FILE_NOT_FOUND - The source does not have the file or the requested part of it. */
+  DELIVERY_STATUS_FILE_NOT_FOUND = 10,
+  /** DELIVERY_STATUS_FAILED - The download was canceled, or it failed because of a corrupt file or a disk error. */
+  DELIVERY_STATUS_FAILED = 11,
+  UNRECOGNIZED = -1,
+}
+
+export function deliveryStatusFromJSON(object: any): DeliveryStatus {
+  switch (object) {
+    case 0:
+    case "DELIVERY_STATUS_UNSPECIFIED":
+      return DeliveryStatus.DELIVERY_STATUS_UNSPECIFIED;
+    case 1:
+    case "DELIVERY_STATUS_ARRIVED":
+      return DeliveryStatus.DELIVERY_STATUS_ARRIVED;
+    case 2:
+    case "DELIVERY_STATUS_IN_FLIGHT":
+      return DeliveryStatus.DELIVERY_STATUS_IN_FLIGHT;
+    case 3:
+    case "DELIVERY_STATUS_NO_ROUTE":
+      return DeliveryStatus.DELIVERY_STATUS_NO_ROUTE;
+    case 4:
+    case "DELIVERY_STATUS_ROUTING_LOOP":
+      return DeliveryStatus.DELIVERY_STATUS_ROUTING_LOOP;
+    case 5:
+    case "DELIVERY_STATUS_HOP_LIMIT":
+      return DeliveryStatus.DELIVERY_STATUS_HOP_LIMIT;
+    case 6:
+    case "DELIVERY_STATUS_LINK_FAILURE":
+      return DeliveryStatus.DELIVERY_STATUS_LINK_FAILURE;
+    case 7:
+    case "DELIVERY_STATUS_PACKET_LOSS":
+      return DeliveryStatus.DELIVERY_STATUS_PACKET_LOSS;
+    case 8:
+    case "DELIVERY_STATUS_NODE_DOWN":
+      return DeliveryStatus.DELIVERY_STATUS_NODE_DOWN;
+    case 9:
+    case "DELIVERY_STATUS_NODE_PAUSED":
+      return DeliveryStatus.DELIVERY_STATUS_NODE_PAUSED;
+    case 10:
+    case "DELIVERY_STATUS_FILE_NOT_FOUND":
+      return DeliveryStatus.DELIVERY_STATUS_FILE_NOT_FOUND;
+    case 11:
+    case "DELIVERY_STATUS_FAILED":
+      return DeliveryStatus.DELIVERY_STATUS_FAILED;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return DeliveryStatus.UNRECOGNIZED;
+  }
+}
+
+export function deliveryStatusToJSON(object: DeliveryStatus): string {
+  switch (object) {
+    case DeliveryStatus.DELIVERY_STATUS_UNSPECIFIED:
+      return "DELIVERY_STATUS_UNSPECIFIED";
+    case DeliveryStatus.DELIVERY_STATUS_ARRIVED:
+      return "DELIVERY_STATUS_ARRIVED";
+    case DeliveryStatus.DELIVERY_STATUS_IN_FLIGHT:
+      return "DELIVERY_STATUS_IN_FLIGHT";
+    case DeliveryStatus.DELIVERY_STATUS_NO_ROUTE:
+      return "DELIVERY_STATUS_NO_ROUTE";
+    case DeliveryStatus.DELIVERY_STATUS_ROUTING_LOOP:
+      return "DELIVERY_STATUS_ROUTING_LOOP";
+    case DeliveryStatus.DELIVERY_STATUS_HOP_LIMIT:
+      return "DELIVERY_STATUS_HOP_LIMIT";
+    case DeliveryStatus.DELIVERY_STATUS_LINK_FAILURE:
+      return "DELIVERY_STATUS_LINK_FAILURE";
+    case DeliveryStatus.DELIVERY_STATUS_PACKET_LOSS:
+      return "DELIVERY_STATUS_PACKET_LOSS";
+    case DeliveryStatus.DELIVERY_STATUS_NODE_DOWN:
+      return "DELIVERY_STATUS_NODE_DOWN";
+    case DeliveryStatus.DELIVERY_STATUS_NODE_PAUSED:
+      return "DELIVERY_STATUS_NODE_PAUSED";
+    case DeliveryStatus.DELIVERY_STATUS_FILE_NOT_FOUND:
+      return "DELIVERY_STATUS_FILE_NOT_FOUND";
+    case DeliveryStatus.DELIVERY_STATUS_FAILED:
+      return "DELIVERY_STATUS_FAILED";
+    case DeliveryStatus.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** The overall verdict of a run. */
 export enum Outcome {
   /** OUTCOME_UNSPECIFIED - Default value. Indicates that the field is not set. */
@@ -1804,22 +1910,83 @@ export interface ExplainRequest {
   /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
   /**
-   * Optional. The rumor and the node to investigate. If unset, the response explains why the network as a whole has not
-   * converged.
+   * Optional. The rumor and the node to investigate. Set at most one of `rumor`, `private_message` and `download`. If
+   * none is set, the response covers all missing rumors, undelivered private messages and incomplete downloads.
    */
-  rumor: RumorAtNode | undefined;
+  rumor:
+    | RumorAtNode
+    | undefined;
+  /** Optional. The private messages to investigate. */
+  privateMessage:
+    | PrivateMessageQuery
+    | undefined;
+  /** Optional. The downloads to investigate. */
+  download: DownloadQuery | undefined;
+}
+
+/** Selects private messages. An empty field matches every message. */
+export interface PrivateMessageQuery {
+  /** Optional. The name of the node that sent the message. */
+  origin: string;
+  /** Optional. The name of the node to which the message is addressed. */
+  destination: string;
+  /** Optional. The message payload. */
+  text: string;
+}
+
+/** Selects the downloads of one node. */
+export interface DownloadQuery {
+  /** Required. The name of the node that downloads the file. */
+  node: string;
+  /** Optional. The metahash of the file, as 64 hexadecimal digits. If empty, all of the node's downloads match. */
+  metahash: string;
+}
+
+/** What happened to a private message, or to the transfer of a file from one source. */
+export interface Delivery {
+  /** The outcome or, if the message or file has not arrived, the cause. */
+  status: DeliveryStatus;
+  /** A human-readable description of the outcome, its cause and the path. */
+  description: string;
+  /** The name of the node that sent the message or downloads the file. */
+  origin: string;
+  /** The name of the message's destination or the download's source. Empty if the status concerns no specific source. */
+  destination: string;
+  /** The payload of the private message. Empty for a download. */
+  text: string;
+  /** The metahash of the downloaded file. Empty for a private message. */
+  metahash: string;
+  /**
+   * The names of the nodes that the packet reached, starting with `origin`. For a download, the path of a request is
+   * followed by the path of its reply.
+   */
+  path: string[];
+  /** The link on which the packet was lost, in the direction from `a` to `b`. Unset if no link lost the packet. */
+  link:
+    | NetworkLink
+    | undefined;
+  /** The ID of the responsible fault. Empty if no fault is involved. */
+  faultId: string;
 }
 
 /** Response message for NetworkService.Explain. */
 export interface ExplainResponse {
-  /** True if the network has converged or, if the request specified a rumor, if the node has that rumor. */
+  /**
+   * True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
+   * none, true if the network has converged, which depends only on rumors.
+   */
   converged: boolean;
-  /** A human-readable explanation of which rumors are missing and why. */
+  /** A human-readable explanation of what is missing and why. */
   description: string;
   /** The first 100 ranges of missing rumors. */
   missing: MissingRumors[];
   /** The total number of ranges of missing rumors, including ranges that are omitted from `missing`. */
   missingCount: bigint;
+  /**
+   * The last 20 matching private messages, followed by the last 20 matching downloads with one entry per source. If the
+   * request specified no subject, messages and files that have arrived are omitted.
+   */
+  deliveries: Delivery[];
 }
 
 /** A range of rumors from one origin that a node has not received. */
@@ -11894,7 +12061,7 @@ export const RumorAtNode: MessageFns<RumorAtNode> = {
 };
 
 function createBaseExplainRequest(): ExplainRequest {
-  return { network: "", rumor: undefined };
+  return { network: "", rumor: undefined, privateMessage: undefined, download: undefined };
 }
 
 export const ExplainRequest: MessageFns<ExplainRequest> = {
@@ -11904,6 +12071,12 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
     }
     if (message.rumor !== undefined) {
       RumorAtNode.encode(message.rumor, writer.uint32(18).fork()).join();
+    }
+    if (message.privateMessage !== undefined) {
+      PrivateMessageQuery.encode(message.privateMessage, writer.uint32(26).fork()).join();
+    }
+    if (message.download !== undefined) {
+      DownloadQuery.encode(message.download, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -11937,6 +12110,22 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
             message.rumor = RumorAtNode.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.privateMessage = PrivateMessageQuery.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.download = DownloadQuery.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11953,6 +12142,12 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
     return {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       rumor: isSet(object.rumor) ? RumorAtNode.fromJSON(object.rumor) : undefined,
+      privateMessage: isSet(object.privateMessage)
+        ? PrivateMessageQuery.fromJSON(object.privateMessage)
+        : isSet(object.private_message)
+        ? PrivateMessageQuery.fromJSON(object.private_message)
+        : undefined,
+      download: isSet(object.download) ? DownloadQuery.fromJSON(object.download) : undefined,
     };
   },
 
@@ -11963,6 +12158,12 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
     }
     if (message.rumor !== undefined) {
       obj.rumor = RumorAtNode.toJSON(message.rumor);
+    }
+    if (message.privateMessage !== undefined) {
+      obj.privateMessage = PrivateMessageQuery.toJSON(message.privateMessage);
+    }
+    if (message.download !== undefined) {
+      obj.download = DownloadQuery.toJSON(message.download);
     }
     return obj;
   },
@@ -11976,12 +12177,417 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
     message.rumor = (object.rumor !== undefined && object.rumor !== null)
       ? RumorAtNode.fromPartial(object.rumor)
       : undefined;
+    message.privateMessage = (object.privateMessage !== undefined && object.privateMessage !== null)
+      ? PrivateMessageQuery.fromPartial(object.privateMessage)
+      : undefined;
+    message.download = (object.download !== undefined && object.download !== null)
+      ? DownloadQuery.fromPartial(object.download)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePrivateMessageQuery(): PrivateMessageQuery {
+  return { origin: "", destination: "", text: "" };
+}
+
+export const PrivateMessageQuery: MessageFns<PrivateMessageQuery> = {
+  encode(message: PrivateMessageQuery, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== "") {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.destination !== "") {
+      writer.uint32(18).string(message.destination);
+    }
+    if (message.text !== "") {
+      writer.uint32(26).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PrivateMessageQuery {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePrivateMessageQuery();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.destination = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PrivateMessageQuery {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
+      destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+    };
+  },
+
+  toJSON(message: PrivateMessageQuery): unknown {
+    const obj: any = {};
+    if (message.origin !== "") {
+      obj.origin = message.origin;
+    }
+    if (message.destination !== "") {
+      obj.destination = message.destination;
+    }
+    if (message.text !== "") {
+      obj.text = message.text;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<PrivateMessageQuery>): PrivateMessageQuery {
+    return PrivateMessageQuery.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PrivateMessageQuery>): PrivateMessageQuery {
+    const message = createBasePrivateMessageQuery();
+    message.origin = object.origin ?? "";
+    message.destination = object.destination ?? "";
+    message.text = object.text ?? "";
+    return message;
+  },
+};
+
+function createBaseDownloadQuery(): DownloadQuery {
+  return { node: "", metahash: "" };
+}
+
+export const DownloadQuery: MessageFns<DownloadQuery> = {
+  encode(message: DownloadQuery, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.metahash !== "") {
+      writer.uint32(18).string(message.metahash);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DownloadQuery {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDownloadQuery();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.metahash = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DownloadQuery {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      metahash: isSet(object.metahash) ? globalThis.String(object.metahash) : "",
+    };
+  },
+
+  toJSON(message: DownloadQuery): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.metahash !== "") {
+      obj.metahash = message.metahash;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<DownloadQuery>): DownloadQuery {
+    return DownloadQuery.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DownloadQuery>): DownloadQuery {
+    const message = createBaseDownloadQuery();
+    message.node = object.node ?? "";
+    message.metahash = object.metahash ?? "";
+    return message;
+  },
+};
+
+function createBaseDelivery(): Delivery {
+  return {
+    status: 0,
+    description: "",
+    origin: "",
+    destination: "",
+    text: "",
+    metahash: "",
+    path: [],
+    link: undefined,
+    faultId: "",
+  };
+}
+
+export const Delivery: MessageFns<Delivery> = {
+  encode(message: Delivery, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== 0) {
+      writer.uint32(8).int32(message.status);
+    }
+    if (message.description !== "") {
+      writer.uint32(18).string(message.description);
+    }
+    if (message.origin !== "") {
+      writer.uint32(26).string(message.origin);
+    }
+    if (message.destination !== "") {
+      writer.uint32(34).string(message.destination);
+    }
+    if (message.text !== "") {
+      writer.uint32(42).string(message.text);
+    }
+    if (message.metahash !== "") {
+      writer.uint32(50).string(message.metahash);
+    }
+    for (const v of message.path) {
+      writer.uint32(58).string(v!);
+    }
+    if (message.link !== undefined) {
+      NetworkLink.encode(message.link, writer.uint32(66).fork()).join();
+    }
+    if (message.faultId !== "") {
+      writer.uint32(74).string(message.faultId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Delivery {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDelivery();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.status = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.destination = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.metahash = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.path.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.link = NetworkLink.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.faultId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Delivery {
+    return {
+      status: isSet(object.status) ? deliveryStatusFromJSON(object.status) : 0,
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
+      destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
+      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      metahash: isSet(object.metahash) ? globalThis.String(object.metahash) : "",
+      path: globalThis.Array.isArray(object?.path) ? object.path.map((e: any) => globalThis.String(e)) : [],
+      link: isSet(object.link) ? NetworkLink.fromJSON(object.link) : undefined,
+      faultId: isSet(object.faultId)
+        ? globalThis.String(object.faultId)
+        : isSet(object.fault_id)
+        ? globalThis.String(object.fault_id)
+        : "",
+    };
+  },
+
+  toJSON(message: Delivery): unknown {
+    const obj: any = {};
+    if (message.status !== 0) {
+      obj.status = deliveryStatusToJSON(message.status);
+    }
+    if (message.description !== "") {
+      obj.description = message.description;
+    }
+    if (message.origin !== "") {
+      obj.origin = message.origin;
+    }
+    if (message.destination !== "") {
+      obj.destination = message.destination;
+    }
+    if (message.text !== "") {
+      obj.text = message.text;
+    }
+    if (message.metahash !== "") {
+      obj.metahash = message.metahash;
+    }
+    if (message.path?.length) {
+      obj.path = message.path;
+    }
+    if (message.link !== undefined) {
+      obj.link = NetworkLink.toJSON(message.link);
+    }
+    if (message.faultId !== "") {
+      obj.faultId = message.faultId;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Delivery>): Delivery {
+    return Delivery.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Delivery>): Delivery {
+    const message = createBaseDelivery();
+    message.status = object.status ?? 0;
+    message.description = object.description ?? "";
+    message.origin = object.origin ?? "";
+    message.destination = object.destination ?? "";
+    message.text = object.text ?? "";
+    message.metahash = object.metahash ?? "";
+    message.path = object.path?.map((e) => e) || [];
+    message.link = (object.link !== undefined && object.link !== null)
+      ? NetworkLink.fromPartial(object.link)
+      : undefined;
+    message.faultId = object.faultId ?? "";
     return message;
   },
 };
 
 function createBaseExplainResponse(): ExplainResponse {
-  return { converged: false, description: "", missing: [], missingCount: 0n };
+  return { converged: false, description: "", missing: [], missingCount: 0n, deliveries: [] };
 }
 
 export const ExplainResponse: MessageFns<ExplainResponse> = {
@@ -12000,6 +12606,9 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
         throw new globalThis.Error("value provided for field message.missingCount of type uint64 too large");
       }
       writer.uint32(32).uint64(message.missingCount);
+    }
+    for (const v of message.deliveries) {
+      Delivery.encode(v!, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -12049,6 +12658,14 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
             message.missingCount = reader.uint64() as bigint;
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.deliveries.push(Delivery.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12073,6 +12690,9 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
         : isSet(object.missing_count)
         ? BigInt(object.missing_count)
         : 0n,
+      deliveries: globalThis.Array.isArray(object?.deliveries)
+        ? object.deliveries.map((e: any) => Delivery.fromJSON(e))
+        : [],
     };
   },
 
@@ -12090,6 +12710,9 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     if (message.missingCount !== 0n) {
       obj.missingCount = message.missingCount.toString();
     }
+    if (message.deliveries?.length) {
+      obj.deliveries = message.deliveries.map((e) => Delivery.toJSON(e));
+    }
     return obj;
   },
 
@@ -12104,6 +12727,7 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     message.missingCount = (object.missingCount !== undefined && object.missingCount !== null)
       ? BigInt(object.missingCount)
       : 0n;
+    message.deliveries = object.deliveries?.map((e) => Delivery.fromPartial(e)) || [];
     return message;
   },
 };
@@ -15489,9 +16113,16 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Explains why a node is missing a rumor, or why the network has not converged.
+     * Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+     * has not converged.
      *
-     * The response contains both a human-readable description and structured data.
+     * The response contains both a human-readable description and structured data. The server retains the paths of the
+     * last 1,000 private messages and the last 1,000 downloads.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+     * - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
      */
     explain: {
       name: "Explain",
@@ -15809,9 +16440,16 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<WatchNetworkResponse>>;
   /**
-   * Explains why a node is missing a rumor, or why the network has not converged.
+   * Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+   * has not converged.
    *
-   * The response contains both a human-readable description and structured data.
+   * The response contains both a human-readable description and structured data. The server retains the paths of the
+   * last 1,000 private messages and the last 1,000 downloads.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+   * - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
    */
   explain(request: ExplainRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ExplainResponse>>;
   /**
@@ -16092,9 +16730,16 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<WatchNetworkResponse>;
   /**
-   * Explains why a node is missing a rumor, or why the network has not converged.
+   * Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+   * has not converged.
    *
-   * The response contains both a human-readable description and structured data.
+   * The response contains both a human-readable description and structured data. The server retains the paths of the
+   * last 1,000 private messages and the last 1,000 downloads.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+   * - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
    */
   explain(request: DeepPartial<ExplainRequest>, options?: CallOptions & CallOptionsExt): Promise<ExplainResponse>;
   /**

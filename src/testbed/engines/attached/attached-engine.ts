@@ -406,7 +406,7 @@ export class AttachedLinks implements SocketLinks {
   private report(node: number, { clock }: NodeAttachment, datagrams: readonly SentDatagram[]): void {
     const { networkObservers, time } = this.context;
     if (!networkObservers.wantsPackets) return;
-    for (const { time: sent, receiverIndex, kind, sizeBytes, delay, rumorCount } of datagrams) {
+    for (const { time: sent, receiverIndex, kind, sizeBytes, delay, rumorCount, unicastPacket } of datagrams) {
       const at = time.fromWall(fromTimestamp(sent) - clock.ms);
       networkObservers.onPacket(
         at,
@@ -416,6 +416,7 @@ export class AttachedLinks implements SocketLinks {
         sizeBytes,
         delay === undefined ? DROP : toMilliseconds(delay, 'delay'),
         rumorCount,
+        unicastPacket,
       );
     }
   }

@@ -331,6 +331,7 @@ export abstract class Simulator implements Outbox {
         bytes,
         delay,
         isBytes ? this.format.rumorsIn(datagram) : countRumors(datagram),
+        datagram,
       );
     }
     if (delay === DROP) return;

@@ -1,4 +1,4 @@
-// NetworkService handlers that wait for a duration, a condition or convergence, and the Explain handler, which
+// NetworkService handlers that wait for a duration, a condition or convergence, and the part of Explain that
 // diagnoses missing rumors. In an emulated network, waiting advances virtual time.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
@@ -220,6 +220,7 @@ function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
     description: total === 0 ? 'every node has every rumor' : formatMissing(messages, total),
     missing: messages,
     missingCount: BigInt(total),
+    deliveries: [],
   };
 }
 
@@ -229,7 +230,13 @@ function explainRumor(hosted: HostedNetwork, { origin, id, node: name }: api.Rum
   if (origin === '' || id === 0)
     throw invalidRequest('the "rumor" condition requires an origin and an ID of at least 1');
   if (hasRumor(network, node, origin, id))
-    return { converged: true, description: `${name} has rumor ${id} from ${origin}`, missing: [], missingCount: 0n };
+    return {
+      converged: true,
+      description: `${name} has rumor ${id} from ${origin}`,
+      missing: [],
+      missingCount: 0n,
+      deliveries: [],
+    };
   const isStored = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
   const lastKnown = highestStoredId(engine, origin);
   const noReplica = `no running node has rumor ${id} from ${origin}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
@@ -240,6 +247,7 @@ function explainRumor(hosted: HostedNetwork, { origin, id, node: name }: api.Rum
     description: isStored ? formatMissing(messages, 1) : noReplica,
     missing: messages,
     missingCount: 1n,
+    deliveries: [],
   };
 }
 

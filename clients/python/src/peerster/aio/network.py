@@ -666,6 +666,8 @@ class Network:
     async def explain(self, origin: NodeRef = "", id: int = 0, node: NodeRef = "") -> models.Explanation:
         """Explains why a rumor has not reached a node or, without arguments, why the network has not converged.
 
+        Without arguments, the result also lists the private messages and downloads that have not arrived.
+
         Args:
             origin: Origin of the rumor.
             id: ID of the rumor.
@@ -673,6 +675,31 @@ class Network:
         """
         rumor = pb.RumorAtNode(origin=to.name(origin), id=id, node=to.name(node)) if node else None
         response = await self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, rumor=rumor))
+        return convert(models.Explanation, response)
+
+    async def explain_private(
+        self, origin: NodeRef = "", destination: NodeRef = "", *, text: str = ""
+    ) -> models.Explanation:
+        """Explains what happened to recent private messages. ``deliveries`` has each message's path and outcome.
+
+        Args:
+            origin: Includes only messages that this node sent.
+            destination: Includes only messages to this node.
+            text: Includes only messages with this payload.
+        """
+        query = pb.PrivateMessageQuery(origin=to.name(origin), destination=to.name(destination), text=text)
+        response = await self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, private_message=query))
+        return convert(models.Explanation, response)
+
+    async def explain_download(self, node: NodeRef, metahash: str = "") -> models.Explanation:
+        """Explains why a node's downloads have stalled or failed. ``deliveries`` has one entry per download and source.
+
+        Args:
+            node: The node that downloads the file.
+            metahash: Identifier of the file. Defaults to all of the node's downloads.
+        """
+        query = pb.DownloadQuery(node=to.name(node), metahash=metahash)
+        response = await self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, download=query))
         return convert(models.Explanation, response)
 
     async def output(self, node: NodeRef, limit: int = 0, *, notable: bool = False) -> list[str]:

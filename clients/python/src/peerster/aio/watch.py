@@ -25,12 +25,16 @@ DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
 RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
 """Timeout for one attempt to resubscribe. gRPC can leave a call pending forever if the server exits at that moment."""
 
+EXPLAIN_TIMEOUT_SECONDS = 1.0
+"""Timeout for the call that fetches the explanation after a wait has timed out."""
+
 
 class Watch(AsyncIterator[Message]):
     """An iterator over messages, returned by ``Node.watch`` and ``Network.watch``.
 
-    If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. The watch remains
-    usable and no message is lost. By default, an emulated network runs only until the next message arrives.
+    If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. In a network, the
+    error explains why matching private messages have not arrived. The watch remains usable and no message is lost.
+    By default, an emulated network runs only until the next message arrives.
 
     Call ``close``, or use the watch as a context manager, to cancel the subscription.
     """
@@ -51,6 +55,7 @@ class Watch(AsyncIterator[Message]):
         self._timeout = timeout
         self._advance_time = advance_time
         self._virtual = False
+        self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
         self._responses: Stream[pb.WatchRumorsResponse] | None = None
         self._subscribed = False
         self._closed = False
@@ -109,7 +114,7 @@ class Watch(AsyncIterator[Message]):
                 return []
             if self._virtual:
                 await self._advance_until_message()
-            return self._resume.read(await self._responses.read(deadline))
+            return self._resume.read(await self._read_response(self._responses, deadline))
         except (PeersterError, StopAsyncIteration) as error:
             if self._closed:
                 raise StopAsyncIteration from None
@@ -133,7 +138,26 @@ class Watch(AsyncIterator[Message]):
                 return
             raise
         if not page.messages and not page.next_page_token:
-            raise timed_out(Deadline(timeout))
+            raise timed_out(Deadline(timeout), page.explanation)
+
+    async def _read_response(
+        self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline
+    ) -> pb.WatchRumorsResponse:
+        """Returns the next response. After a timeout, asks the network server which private messages are missing."""
+        try:
+            return await responses.read(deadline)
+        except PeersterError as error:
+            if error.reason != "TIMED_OUT" or not self._is_on_sockets:
+                raise
+        start = self._resume.request
+        request = pb.ListMessagesRequest(
+            page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(0)
+        )
+        try:
+            page = await call(self._rpc.ListMessages, request, self._metadata, EXPLAIN_TIMEOUT_SECONDS)
+        except PeersterError:
+            raise timed_out(deadline) from None
+        raise timed_out(deadline, page.explanation)
 
     async def _resubscribe(self, deadline: Deadline) -> None:
         """Makes one attempt to subscribe. The caller retries if the watch is still not subscribed."""
@@ -154,6 +178,7 @@ class Watch(AsyncIterator[Message]):
             responses.close()
         first = await responses.read(deadline)
         self._virtual = first.subscribed.virtual_time and self._advance_time
+        self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
         self._resume.begin(first.subscribed.log_reset, await self._initial_vector())
         self._resume.read(first)
         self._subscribed = True

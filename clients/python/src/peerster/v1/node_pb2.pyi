@@ -828,6 +828,7 @@ class ListMessagesResponse(google.protobuf.message.Message):
     MESSAGES_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    EXPLANATION_FIELD_NUMBER: builtins.int
     next_page_token: builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
     page can be empty even though more pages follow.
@@ -835,6 +836,10 @@ class ListMessagesResponse(google.protobuf.message.Message):
     resume_token: builtins.str
     """An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
     continue without gaps or duplicates.
+    """
+    explanation: builtins.str
+    """A human-readable explanation of why matching private messages have not reached the node. Only a network server sets
+    this field, and only if `wait_timeout` expired. See NetworkService.Explain.
     """
     @property
     def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
@@ -846,8 +851,9 @@ class ListMessagesResponse(google.protobuf.message.Message):
         messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
         next_page_token: builtins.str = ...,
         resume_token: builtins.str = ...,
+        explanation: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token"]) -> None: ...
 
 global___ListMessagesResponse = ListMessagesResponse
 

@@ -327,6 +327,66 @@ OBSTACLE_KIND_IN_FLIGHT: ObstacleKind.ValueType  # 8
 """The rumor is still propagating and has not reached any of the node's neighbors."""
 global___ObstacleKind = ObstacleKind
 
+class _DeliveryStatus:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _DeliveryStatusEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_DeliveryStatus.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    DELIVERY_STATUS_UNSPECIFIED: _DeliveryStatus.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    DELIVERY_STATUS_ARRIVED: _DeliveryStatus.ValueType  # 1
+    """The message reached its destination, or the download is complete."""
+    DELIVERY_STATUS_IN_FLIGHT: _DeliveryStatus.ValueType  # 2
+    """The packet is still traveling, or the download is making progress."""
+    DELIVERY_STATUS_NO_ROUTE: _DeliveryStatus.ValueType  # 3
+    """The last node of the path had no route."""
+    DELIVERY_STATUS_ROUTING_LOOP: _DeliveryStatus.ValueType  # 4
+    """The packet returned to a node that had already forwarded it."""
+    DELIVERY_STATUS_HOP_LIMIT: _DeliveryStatus.ValueType  # 5
+    """The destination is farther away than the hop limit allows."""
+    DELIVERY_STATUS_LINK_FAILURE: _DeliveryStatus.ValueType  # 6
+    """The packet was sent on a link that was removed or that dropped all packets, for example in a partition."""
+    DELIVERY_STATUS_PACKET_LOSS: _DeliveryStatus.ValueType  # 7
+    """The packet was lost on a link that drops some packets."""
+    DELIVERY_STATUS_NODE_DOWN: _DeliveryStatus.ValueType  # 8
+    """The packet was sent to a node that was down, or the downloading node is down."""
+    DELIVERY_STATUS_NODE_PAUSED: _DeliveryStatus.ValueType  # 9
+    """The packet is waiting for a paused node, or the downloading node is paused."""
+    DELIVERY_STATUS_FILE_NOT_FOUND: _DeliveryStatus.ValueType  # 10
+    """The source does not have the file or the requested part of it."""
+    DELIVERY_STATUS_FAILED: _DeliveryStatus.ValueType  # 11
+    """The download was canceled, or it failed because of a corrupt file or a disk error."""
+
+class DeliveryStatus(_DeliveryStatus, metaclass=_DeliveryStatusEnumTypeWrapper):
+    """The outcome of a private message or a download."""
+
+DELIVERY_STATUS_UNSPECIFIED: DeliveryStatus.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+DELIVERY_STATUS_ARRIVED: DeliveryStatus.ValueType  # 1
+"""The message reached its destination, or the download is complete."""
+DELIVERY_STATUS_IN_FLIGHT: DeliveryStatus.ValueType  # 2
+"""The packet is still traveling, or the download is making progress."""
+DELIVERY_STATUS_NO_ROUTE: DeliveryStatus.ValueType  # 3
+"""The last node of the path had no route."""
+DELIVERY_STATUS_ROUTING_LOOP: DeliveryStatus.ValueType  # 4
+"""The packet returned to a node that had already forwarded it."""
+DELIVERY_STATUS_HOP_LIMIT: DeliveryStatus.ValueType  # 5
+"""The destination is farther away than the hop limit allows."""
+DELIVERY_STATUS_LINK_FAILURE: DeliveryStatus.ValueType  # 6
+"""The packet was sent on a link that was removed or that dropped all packets, for example in a partition."""
+DELIVERY_STATUS_PACKET_LOSS: DeliveryStatus.ValueType  # 7
+"""The packet was lost on a link that drops some packets."""
+DELIVERY_STATUS_NODE_DOWN: DeliveryStatus.ValueType  # 8
+"""The packet was sent to a node that was down, or the downloading node is down."""
+DELIVERY_STATUS_NODE_PAUSED: DeliveryStatus.ValueType  # 9
+"""The packet is waiting for a paused node, or the downloading node is paused."""
+DELIVERY_STATUS_FILE_NOT_FOUND: DeliveryStatus.ValueType  # 10
+"""The source does not have the file or the requested part of it."""
+DELIVERY_STATUS_FAILED: DeliveryStatus.ValueType  # 11
+"""The download was canceled, or it failed because of a corrupt file or a disk error."""
+global___DeliveryStatus = DeliveryStatus
+
 class _Outcome:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -3081,24 +3141,141 @@ class ExplainRequest(google.protobuf.message.Message):
 
     NETWORK_FIELD_NUMBER: builtins.int
     RUMOR_FIELD_NUMBER: builtins.int
+    PRIVATE_MESSAGE_FIELD_NUMBER: builtins.int
+    DOWNLOAD_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     @property
     def rumor(self) -> global___RumorAtNode:
-        """Optional. The rumor and the node to investigate. If unset, the response explains why the network as a whole has not
-        converged.
+        """Optional. The rumor and the node to investigate. Set at most one of `rumor`, `private_message` and `download`. If
+        none is set, the response covers all missing rumors, undelivered private messages and incomplete downloads.
         """
+
+    @property
+    def private_message(self) -> global___PrivateMessageQuery:
+        """Optional. The private messages to investigate."""
+
+    @property
+    def download(self) -> global___DownloadQuery:
+        """Optional. The downloads to investigate."""
 
     def __init__(
         self,
         *,
         network: builtins.str = ...,
         rumor: global___RumorAtNode | None = ...,
+        private_message: global___PrivateMessageQuery | None = ...,
+        download: global___DownloadQuery | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["rumor", b"rumor"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "rumor", b"rumor"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["download", b"download", "private_message", b"private_message", "rumor", b"rumor"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["download", b"download", "network", b"network", "private_message", b"private_message", "rumor", b"rumor"]) -> None: ...
 
 global___ExplainRequest = ExplainRequest
+
+@typing.final
+class PrivateMessageQuery(google.protobuf.message.Message):
+    """Selects private messages. An empty field matches every message."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ORIGIN_FIELD_NUMBER: builtins.int
+    DESTINATION_FIELD_NUMBER: builtins.int
+    TEXT_FIELD_NUMBER: builtins.int
+    origin: builtins.str
+    """Optional. The name of the node that sent the message."""
+    destination: builtins.str
+    """Optional. The name of the node to which the message is addressed."""
+    text: builtins.str
+    """Optional. The message payload."""
+    def __init__(
+        self,
+        *,
+        origin: builtins.str = ...,
+        destination: builtins.str = ...,
+        text: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["destination", b"destination", "origin", b"origin", "text", b"text"]) -> None: ...
+
+global___PrivateMessageQuery = PrivateMessageQuery
+
+@typing.final
+class DownloadQuery(google.protobuf.message.Message):
+    """Selects the downloads of one node."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: builtins.int
+    METAHASH_FIELD_NUMBER: builtins.int
+    node: builtins.str
+    """Required. The name of the node that downloads the file."""
+    metahash: builtins.str
+    """Optional. The metahash of the file, as 64 hexadecimal digits. If empty, all of the node's downloads match."""
+    def __init__(
+        self,
+        *,
+        node: builtins.str = ...,
+        metahash: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "node", b"node"]) -> None: ...
+
+global___DownloadQuery = DownloadQuery
+
+@typing.final
+class Delivery(google.protobuf.message.Message):
+    """What happened to a private message, or to the transfer of a file from one source."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    STATUS_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
+    ORIGIN_FIELD_NUMBER: builtins.int
+    DESTINATION_FIELD_NUMBER: builtins.int
+    TEXT_FIELD_NUMBER: builtins.int
+    METAHASH_FIELD_NUMBER: builtins.int
+    PATH_FIELD_NUMBER: builtins.int
+    LINK_FIELD_NUMBER: builtins.int
+    FAULT_ID_FIELD_NUMBER: builtins.int
+    status: global___DeliveryStatus.ValueType
+    """The outcome or, if the message or file has not arrived, the cause."""
+    description: builtins.str
+    """A human-readable description of the outcome, its cause and the path."""
+    origin: builtins.str
+    """The name of the node that sent the message or downloads the file."""
+    destination: builtins.str
+    """The name of the message's destination or the download's source. Empty if the status concerns no specific source."""
+    text: builtins.str
+    """The payload of the private message. Empty for a download."""
+    metahash: builtins.str
+    """The metahash of the downloaded file. Empty for a private message."""
+    fault_id: builtins.str
+    """The ID of the responsible fault. Empty if no fault is involved."""
+    @property
+    def path(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The names of the nodes that the packet reached, starting with `origin`. For a download, the path of a request is
+        followed by the path of its reply.
+        """
+
+    @property
+    def link(self) -> global___NetworkLink:
+        """The link on which the packet was lost, in the direction from `a` to `b`. Unset if no link lost the packet."""
+
+    def __init__(
+        self,
+        *,
+        status: global___DeliveryStatus.ValueType = ...,
+        description: builtins.str = ...,
+        origin: builtins.str = ...,
+        destination: builtins.str = ...,
+        text: builtins.str = ...,
+        metahash: builtins.str = ...,
+        path: collections.abc.Iterable[builtins.str] | None = ...,
+        link: global___NetworkLink | None = ...,
+        fault_id: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["link", b"link"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["description", b"description", "destination", b"destination", "fault_id", b"fault_id", "link", b"link", "metahash", b"metahash", "origin", b"origin", "path", b"path", "status", b"status", "text", b"text"]) -> None: ...
+
+global___Delivery = Delivery
 
 @typing.final
 class ExplainResponse(google.protobuf.message.Message):
@@ -3110,15 +3287,24 @@ class ExplainResponse(google.protobuf.message.Message):
     DESCRIPTION_FIELD_NUMBER: builtins.int
     MISSING_FIELD_NUMBER: builtins.int
     MISSING_COUNT_FIELD_NUMBER: builtins.int
+    DELIVERIES_FIELD_NUMBER: builtins.int
     converged: builtins.bool
-    """True if the network has converged or, if the request specified a rumor, if the node has that rumor."""
+    """True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
+    none, true if the network has converged, which depends only on rumors.
+    """
     description: builtins.str
-    """A human-readable explanation of which rumors are missing and why."""
+    """A human-readable explanation of what is missing and why."""
     missing_count: builtins.int
     """The total number of ranges of missing rumors, including ranges that are omitted from `missing`."""
     @property
     def missing(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___MissingRumors]:
         """The first 100 ranges of missing rumors."""
+
+    @property
+    def deliveries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Delivery]:
+        """The last 20 matching private messages, followed by the last 20 matching downloads with one entry per source. If the
+        request specified no subject, messages and files that have arrived are omitted.
+        """
 
     def __init__(
         self,
@@ -3127,8 +3313,9 @@ class ExplainResponse(google.protobuf.message.Message):
         description: builtins.str = ...,
         missing: collections.abc.Iterable[global___MissingRumors] | None = ...,
         missing_count: builtins.int = ...,
+        deliveries: collections.abc.Iterable[global___Delivery] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["converged", b"converged", "description", b"description", "missing", b"missing", "missing_count", b"missing_count"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["converged", b"converged", "deliveries", b"deliveries", "description", b"description", "missing", b"missing", "missing_count", b"missing_count"]) -> None: ...
 
 global___ExplainResponse = ExplainResponse
 

@@ -452,9 +452,16 @@ class NetworkServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Explain(self, request, context):
-        """Explains why a node is missing a rumor, or why the network has not converged.
+        """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+        has not converged.
 
-        The response contains both a human-readable description and structured data.
+        The response contains both a human-readable description and structured data. The server retains the paths of the
+        last 1,000 private messages and the last 1,000 downloads.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+        - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

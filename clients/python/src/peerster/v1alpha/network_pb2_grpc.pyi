@@ -314,9 +314,16 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.ExplainRequest,
         peerster.v1alpha.network_pb2.ExplainResponse,
     ]
-    """Explains why a node is missing a rumor, or why the network has not converged.
+    """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+    has not converged.
 
-    The response contains both a human-readable description and structured data.
+    The response contains both a human-readable description and structured data. The server retains the paths of the
+    last 1,000 private messages and the last 1,000 downloads.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+    - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
     """
 
     ListRumors: grpc.UnaryUnaryMultiCallable[
@@ -639,9 +646,16 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.ExplainRequest,
         peerster.v1alpha.network_pb2.ExplainResponse,
     ]
-    """Explains why a node is missing a rumor, or why the network has not converged.
+    """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+    has not converged.
 
-    The response contains both a human-readable description and structured data.
+    The response contains both a human-readable description and structured data. The server retains the paths of the
+    last 1,000 private messages and the last 1,000 downloads.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+    - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
     """
 
     ListRumors: grpc.aio.UnaryUnaryMultiCallable[
@@ -1012,9 +1026,16 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.ExplainRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.ExplainResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ExplainResponse]]:
-        """Explains why a node is missing a rumor, or why the network has not converged.
+        """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
+        has not converged.
 
-        The response contains both a human-readable description and structured data.
+        The response contains both a human-readable description and structured data. The server retains the paths of the
+        last 1,000 private messages and the last 1,000 downloads.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
+        - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
         """
 
     @abc.abstractmethod

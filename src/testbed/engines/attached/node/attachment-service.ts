@@ -140,7 +140,7 @@ async function* watchDatagrams(
     yield { datagrams: datagrams.map(toMessage) };
 }
 
-function toMessage({ wall, to, kind, bytes, delay, rumors }: ReportedDatagram): SentDatagram {
+function toMessage({ wall, to, kind, bytes, delay, rumors, unicastPacket }: ReportedDatagram): SentDatagram {
   return {
     time: toTimestamp(wall),
     receiverIndex: to,
@@ -148,6 +148,7 @@ function toMessage({ wall, to, kind, bytes, delay, rumors }: ReportedDatagram): 
     sizeBytes: bytes,
     delay: delay === DROP ? undefined : toDuration(delay),
     rumorCount: rumors,
+    unicastPacket,
   };
 }
 

@@ -14,6 +14,7 @@ import { Waiter } from '../../../../node/control/change-notifier.js';
 import { canonicalHost } from '../../../../node/udp/addresses/address.js';
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
+import { decode, encode } from '../../../../wire/codec.js';
 import { countRumorsInDatagram, datagramKind } from '../../../scenario/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
@@ -210,6 +211,7 @@ export class OutboundLinks {
       bytes: bytes.length,
       delay,
       rumors: countRumorsInDatagram(bytes),
+      unicastPacket: summarizeUnicast(bytes),
     });
   }
 
@@ -299,6 +301,23 @@ export interface ReportedDatagram {
   /** Transit time in milliseconds, or DROP if the datagram is lost. */
   readonly delay: number;
   readonly rumors: number;
+  /** The result of `summarizeUnicast`. */
+  readonly unicastPacket: Uint8Array;
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+/**
+ * Returns the part of a datagram that the testbed needs to trace private messages and downloads. Each block of a data
+ * reply is truncated to one byte. The result is empty for other kinds of packets.
+ */
+function summarizeUnicast(bytes: Uint8Array): Uint8Array {
+  const kind = datagramKind(bytes);
+  if (kind === 'private' || kind === 'data_request') return bytes;
+  const reply = kind === 'data_reply' ? decode(bytes, 'course') : undefined;
+  if (typeof reply !== 'object' || reply.kind !== 'dataReply') return NO_BYTES;
+  const more = reply.more.map(({ hashValue, data }) => ({ hashValue, data: data.subarray(0, 1) }));
+  return encode({ ...reply, data: reply.data.subarray(0, 1), more }, 'course');
 }
 
 /** Maximum number of datagram reports to queue for a slow reader. */

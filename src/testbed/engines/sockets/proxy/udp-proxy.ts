@@ -189,7 +189,16 @@ export class UdpProxy {
     const { seenBy: from, node: to } = ingress;
     const { format } = this;
     if (networkObservers?.wantsPackets)
-      networkObservers.onPacket(now, from, to, format.kindOf(bytes), bytes.length, delay, format.rumorsIn(bytes));
+      networkObservers.onPacket(
+        now,
+        from,
+        to,
+        format.kindOf(bytes),
+        bytes.length,
+        delay,
+        format.rumorsIn(bytes),
+        bytes,
+      );
     for (const observer of this.observers) observer.sent?.(now, from, to, bytes);
   }
 

@@ -1,0 +1,285 @@
+// Explains what happened to a private message or a download, from the hops that `UnicastTracer` has recorded.
+//
+// A packet can take several paths, because nodes may retransmit it and repair routes. The explanation follows the copy
+// that reached the destination or, if there is none, the latest transmission whose outcome is known.
+
+import { formatPercent } from '../../core/format.js';
+import type { Engine } from '../engines/engine.js';
+import type { ActiveFault } from '../scenario/faults/active-faults.js';
+import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } from './missing-rumors.js';
+import type { Exchange, Hop, PendingBlock, TracedDownload, TracedMessage, UnicastTracer } from './unicast-tracer.js';
+
+export type DeliveryStatus =
+  | 'arrived'
+  | 'in-flight'
+  | 'no-route'
+  | 'routing-loop'
+  | 'hop-limit'
+  | 'link-failure'
+  | 'packet-loss'
+  | 'node-down'
+  | 'node-paused'
+  | 'file-not-found'
+  | 'failed';
+
+/** What happened to a packet. */
+export interface Diagnosis {
+  readonly status: DeliveryStatus;
+  /** Names of the nodes that the packet reached, starting with its origin. */
+  readonly path: readonly string[];
+  /** The cause, as a clause that can follow a colon. */
+  readonly cause: string;
+  /** The link on which the packet was lost. */
+  readonly link?: { readonly a: string; readonly b: string };
+  readonly faultId?: string | undefined;
+}
+
+/** Returns how much of a file a node stores, or undefined if the node cannot report its files. */
+export type FileLookup = (node: string, metahash: string) => Promise<'all' | 'some' | 'none' | undefined>;
+
+/** Time that a node on real sockets may take to forward or answer a packet, in milliseconds. */
+const PROCESSING_TIME_MS = 250;
+/** Time after the last block for which a download without outstanding requests counts as active, in milliseconds. */
+const ACTIVE_TIME_MS = 1_000;
+
+/** Diagnoses private messages and downloads in the current state of a network. */
+export class UnicastDiagnoser {
+  constructor(
+    private readonly engine: Engine,
+    private readonly tracer: UnicastTracer,
+    private readonly obstacles: DeliveryObstacleFinder,
+    private readonly findFile: FileLookup,
+    private readonly hopLimitOf: (node: number) => number,
+  ) {}
+
+  hasArrived({ hops, destination }: TracedMessage): boolean {
+    return this.findArrival(hops, destination) !== undefined;
+  }
+
+  diagnoseMessage({ origin, destination, hops, previous }: TracedMessage): Diagnosis {
+    const latest = this.follow(hops, origin, destination, 'the message');
+    if (latest.status !== 'in-flight' || previous.length === 0) return latest;
+    const earlier = this.follow(previous, origin, destination, 'the message');
+    return earlier.status === 'in-flight'
+      ? latest
+      : { ...earlier, cause: `${earlier.cause}; a retransmission is in flight` };
+  }
+
+  /** Returns one diagnosis per source. The only key is an empty string if the diagnosis concerns no specific source. */
+  async diagnoseDownload(download: TracedDownload): Promise<ReadonlyMap<string, Diagnosis>> {
+    const { node, metahash, sources, startedAt } = download;
+    const isComplete = (await this.findFile(node, metahash)) === 'all';
+    const otherFiles = new Set([...this.tracer.downloads.values()].map((each) => each.metahash));
+    otherFiles.delete(metahash);
+    const isRelevant = (block: PendingBlock) =>
+      lastSentAt(block) >= startedAt - (this.engine.clockError ?? 0) &&
+      !otherFiles.has(block.hash) &&
+      (sources.length === 0 || sources.includes(block.source));
+    const served = this.tracer.servedBlocks(node).filter(isRelevant);
+    if (isComplete) {
+      const last = served.at(-1);
+      const path = last === undefined ? [node] : this.pathOfExchange(last);
+      return new Map([[last?.source ?? '', { status: 'arrived', path, cause: `${node} has the whole file` }]]);
+    }
+    const stopped = this.diagnoseStopped(node, [node]);
+    if (stopped !== undefined) return new Map([['', stopped]]);
+    const pending = this.tracer.pendingBlocks(node).filter(isRelevant);
+    const diagnoses = new Map<string, Diagnosis>();
+    for (const source of new Set([...sources, ...[...pending, ...served].map((block) => block.source)])) {
+      const blocks = pending.filter((block) => block.source === source).sort((a, b) => lastSentAt(a) - lastSentAt(b));
+      const block = blocks.find(({ hash }) => hash === metahash) ?? blocks.at(-1);
+      const last = served.find((each) => each.source === source);
+      diagnoses.set(
+        source,
+        block === undefined ? this.diagnoseIdle(node, source, last) : await this.diagnoseBlock(block, metahash),
+      );
+    }
+    if (diagnoses.size > 0) return diagnoses;
+    const cause = `${node} has sent no request, so it has no route to a node that has the file`;
+    return new Map([['', { status: 'no-route', path: [node], cause }]]);
+  }
+
+  /** Diagnoses a source to which no request is outstanding. `last` is the last block that the source delivered. */
+  private diagnoseIdle(node: string, source: string, last: PendingBlock | undefined): Diagnosis {
+    const arrivesAt = last?.latest.reply.at(-1)?.arrivesAt ?? Number.NEGATIVE_INFINITY;
+    if (last === undefined || this.engine.time.now - arrivesAt > ACTIVE_TIME_MS)
+      return this.diagnoseNoRoute([node], source);
+    return { status: 'in-flight', path: this.pathOfExchange(last), cause: 'blocks are arriving' };
+  }
+
+  /** Diagnoses the latest request for a block or, while that request is in flight, the request before it. */
+  private async diagnoseBlock(block: PendingBlock, metahash: string): Promise<Diagnosis> {
+    const latest = await this.diagnoseExchange(block, block.latest, metahash);
+    if (latest.status !== 'in-flight' || block.previous === undefined) return latest;
+    return this.diagnoseExchange(block, block.previous, metahash);
+  }
+
+  private async diagnoseExchange(
+    { node, source }: PendingBlock,
+    exchange: Exchange,
+    metahash: string,
+  ): Promise<Diagnosis> {
+    const request = this.follow(exchange.request, node, source, 'the request');
+    const { path } = request;
+    const lacksFile = (cause: string): Diagnosis => ({ status: 'file-not-found', path, cause });
+    if (exchange.isEmpty) return lacksFile(`${source} replied that it does not have the requested block`);
+    if (exchange.reply.length > 0) {
+      const reply = this.follow(exchange.reply, source, node, 'the reply');
+      // The block is pending although its reply arrived if the node was paused at the time.
+      const status = reply.status === 'arrived' ? 'in-flight' : reply.status;
+      return { ...reply, status, path: [...path, ...reply.path.slice(path.at(-1) === source ? 1 : 0)] };
+    }
+    const arrival = this.findArrival(exchange.request, source);
+    if (arrival === undefined) return request;
+    if (this.isProcessing(arrival)) return { status: 'in-flight', path, cause: `${source} is handling the request` };
+    const stored = await this.findFile(source, metahash);
+    if (stored === 'all') return this.diagnoseNoRoute(path, node);
+    if (stored === 'some') return lacksFile(`${source} has only part of the file`);
+    if (stored === 'none') return lacksFile(`${source} does not have the file`);
+    return (
+      this.diagnoseStopped(source, path) ??
+      lacksFile(`${source} received the request and did not reply, so it probably does not have the file`)
+    );
+  }
+
+  private pathOfExchange({ node, source, latest }: PendingBlock): readonly string[] {
+    const namesOf = (hops: readonly Hop[]) => traceBack(hops, farthestOf(hops)).map(({ to }) => this.nameOf(to));
+    const request = namesOf(latest.request);
+    return [node, ...(request.at(-1) === source ? request : [...request, source]), ...namesOf(latest.reply)];
+  }
+
+  /** Follows a packet to the place where it ended. `subject` names the packet in the cause. */
+  private follow(hops: readonly Hop[], origin: string, destination: string, subject: string): Diagnosis {
+    const arrival = this.findArrival(hops, destination);
+    const last = arrival ?? farthestOf(hops);
+    if (last === undefined) return this.diagnoseNoRoute([origin], destination);
+    const [from, to] = [this.nameOf(last.from), this.nameOf(last.to)];
+    const before = traceBack(hops, last).map((hop) => this.nameOf(hop.from));
+    const path = [...before, to];
+    const corruption = formatCorruption(traceBack(hops, last).flatMap(({ faults }) => faults));
+    if (arrival !== undefined) return { status: 'arrived', path, cause: `${to} received ${subject}${corruption}` };
+    if (last.fate === 'dropped' || last.fate === 'unlinked')
+      return { ...diagnoseLoss(last, `${subject} was lost`, from, to), path: before, link: { a: from, b: to } };
+    if (last.fate === 'buffered')
+      return { status: 'node-paused', path: before, cause: `${subject} is waiting for ${to}, which is paused` };
+    if (last.fate === 'receiver-down')
+      return { status: 'node-down', path: before, cause: `${from} sent ${subject} to ${to}, which was down` };
+    const hasEnded = !this.isProcessing(last);
+    const loopStart = path.findIndex((name, index) => path.includes(name, index + 1));
+    // A packet that has returned to a node once may be on a detour. It has looped if it stops or returns again.
+    if (loopStart >= 0 && (hasEnded || new Set(path).size < path.length - 1)) {
+      const loop = path.slice(loopStart, path.indexOf(path[loopStart] as string, loopStart + 1) + 1);
+      return { status: 'routing-loop', path, cause: `the routes to ${destination} form a loop (${formatPath(loop)})` };
+    }
+    if (!hasEnded) return { status: 'in-flight', path: before, cause: `${subject} is in flight from ${from} to ${to}` };
+    if (last.hopLimit === 0)
+      return {
+        status: 'hop-limit',
+        path,
+        cause: `${subject} reached its hop limit at ${to}; raise the hopLimit setting`,
+      };
+    const noRoute = this.diagnoseNoRoute(path, destination);
+    return corruption === ''
+      ? noRoute
+      : { ...noRoute, cause: `${noRoute.cause}; ${to} received ${subject}${corruption}` };
+  }
+
+  /** Diagnoses a packet that the last node of `path` has not sent, and adds any obstacle to its destination. */
+  private diagnoseNoRoute(path: readonly string[], destination: string): Diagnosis {
+    const { engine } = this;
+    const name = path.at(-1) as string;
+    const [from, to] = [engine.find(name), engine.find(destination)];
+    const isExternal = from !== undefined && engine.externalNode?.(from) !== undefined;
+    const cause = `${name} ${isExternal ? 'sent nothing, so it probably ' : ''}had no route to ${destination}`;
+    if (from === undefined || to === undefined)
+      return { status: 'no-route', path, cause: `${cause}; the network has no such node` };
+    const stopped = this.diagnoseStopped(destination, path) ?? this.diagnoseStopped(name, path);
+    if (stopped !== undefined) return { status: 'no-route', path, cause: `${cause}; ${stopped.cause}` };
+    const between = this.obstacles.findBetween(from, to);
+    const hopLimit = this.hopLimitOf(from);
+    if (typeof between === 'number' && between > hopLimit) {
+      const reason = `the shortest path has ${between} hops, and the hopLimit setting is ${hopLimit}`;
+      return { status: 'hop-limit', path, cause: `${cause}; ${reason}` };
+    }
+    const obstacle = typeof between === 'number' ? undefined : between[0];
+    if (obstacle === undefined) return { status: 'no-route', path, cause };
+    const reason =
+      obstacle.kind === 'no-path' && obstacle.unavailableNodes.length === 0
+        ? 'no path connects them'
+        : formatObstacle(obstacle, (node) => this.nameOf(node));
+    const faultId = 'faults' in obstacle ? obstacle.faults[0] : undefined;
+    return { status: 'no-route', path, cause: `${cause}; ${reason}`, faultId };
+  }
+
+  private diagnoseStopped(name: string, path: readonly string[]): Diagnosis | undefined {
+    const node = this.engine.find(name);
+    const state = node === undefined ? 'removed' : this.engine.state(node);
+    if (state === 'up') return undefined;
+    const cause = `${name} ${state === 'removed' ? 'has been' : 'is'} ${state}`;
+    return { status: state === 'paused' ? 'node-paused' : 'node-down', path, cause };
+  }
+
+  private findArrival(hops: readonly Hop[], destination: string): Hop | undefined {
+    const { now } = this.engine.time;
+    return hops.find(
+      ({ to, fate, arrivesAt }) => fate === 'received' && arrivesAt <= now && this.nameOf(to) === destination,
+    );
+  }
+
+  /** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
+  private isProcessing({ arrivesAt }: Hop): boolean {
+    const { now, isVirtual } = this.engine.time;
+    return isVirtual ? now < arrivesAt : now < arrivesAt + PROCESSING_TIME_MS;
+  }
+
+  private nameOf(node: number): string {
+    return this.engine.names[node] as string;
+  }
+}
+
+function lastSentAt({ latest }: PendingBlock): number {
+  return latest.request[0]?.sentAt ?? Number.NEGATIVE_INFINITY;
+}
+
+/** Returns the hop with the lowest hop limit, and the latest such hop if there are several. */
+function farthestOf(hops: readonly Hop[]): Hop | undefined {
+  return hops.toSorted((a, b) => b.hopLimit - a.hopLimit || a.sentAt - b.sentAt).at(-1);
+}
+
+/** Returns the hops that led to `last`, in order and including `last`. */
+function traceBack(hops: readonly Hop[], last: Hop | undefined): readonly Hop[] {
+  if (last === undefined) return [];
+  const incoming = hops.filter(({ to, hopLimit }) => to === last.from && hopLimit > last.hopLimit);
+  const received = incoming.filter(({ fate }) => fate === 'received');
+  return [...traceBack(hops, farthestOf(received.length > 0 ? received : incoming)), last];
+}
+
+function diagnoseLoss({ fate, faults: active }: Hop, lost: string, from: string, to: string): Omit<Diagnosis, 'path'> {
+  if (fate === 'unlinked')
+    return { status: 'link-failure', cause: `${lost} because the link from ${from} to ${to} had been removed` };
+  const { lossRate, faults } = linkLoss(active);
+  if (lossRate >= 1) {
+    const cutting = active.filter((fault) => linkLoss([fault]).lossRate >= 1).map(({ id }) => id);
+    const cause = `${lost} because the link from ${from} to ${to} was down${formatFaults(cutting)}`;
+    return { status: 'link-failure', cause, faultId: cutting[0] };
+  }
+  // Faults without a loss rate can drop packets too, for example a bandwidth limit with a full queue.
+  const suspects = lossRate > 0 ? faults : active.filter(({ fault }) => fault.kind !== 'delay').map(({ id }) => id);
+  const rate = lossRate > 0 ? `, which dropped ${formatPercent(lossRate)} of the packets` : '';
+  const cause = `${lost} on the link from ${from} to ${to}${rate}${formatFaults(suspects)}`;
+  return { status: 'packet-loss', cause, faultId: suspects[0] };
+}
+
+function formatCorruption(faults: readonly ActiveFault[]): string {
+  const ids = new Set(faults.filter(({ fault }) => fault.kind === 'corruption').map(({ id }) => id));
+  return ids.size === 0 ? '' : `, possibly corrupted${formatFaults([...ids])}`;
+}
+
+/** Number of nodes to show at each end of a long path. */
+const PATH_END_NODES = 6;
+
+export function formatPath(path: readonly string[]): string {
+  const omitted = path.length - 2 * PATH_END_NODES;
+  if (omitted <= 1) return path.join(' -> ');
+  return [...path.slice(0, PATH_END_NODES), `(${omitted} more)`, ...path.slice(-PATH_END_NODES)].join(' -> ');
+}

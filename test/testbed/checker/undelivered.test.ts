@@ -1,0 +1,83 @@
+// Tests the diagnosis of packet sequences that only course nodes or retransmissions produce.
+
+import { describe, expect, test } from 'vitest';
+import { privateMessage } from '../../../src/core/protocol/packet.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import type { DeliveryObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
+import { UnicastDiagnoser } from '../../../src/testbed/checker/undelivered.js';
+import { UnicastTracer } from '../../../src/testbed/checker/unicast-tracer.js';
+import type { Engine } from '../../../src/testbed/engines/engine.js';
+import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
+import { encode } from '../../../src/wire/codec.js';
+
+function createTracer() {
+  const names = ['a', 'b', 'c', 'd'];
+  const time = { now: 0, isVirtual: true };
+  const find = (name: string) => (names.includes(name) ? names.indexOf(name) : undefined);
+  const engine = { names, time, find, state: () => 'up', areLinked: () => true } as unknown as Engine;
+  const tracer = new UnicastTracer(engine, new ActiveFaults(new Random(1), names));
+  const obstacles = { findBetween: () => 1 } as unknown as DeliveryObstacleFinder;
+  const diagnoser = new UnicastDiagnoser(
+    engine,
+    tracer,
+    obstacles,
+    async () => undefined,
+    () => 10,
+  );
+  /** Sends a message from a to d along `path`, which has one letter per node. */
+  const send = (path: string, { id = 0, isLost = false, dialect = 'course' as 'course' | 'reference' } = {}) => {
+    const nodes = [...path].map((name) => names.indexOf(name));
+    for (const [hop, to] of nodes.slice(1).entries()) {
+      const bytes = encode(privateMessage('a', id, 'psst', 'd', 9 - hop), dialect);
+      const delay = isLost && hop === nodes.length - 2 ? DROP : 10;
+      tracer.onPacket(time.now, nodes[hop] as number, to, 'private', bytes.length, delay, 0, bytes);
+      time.now += 10;
+    }
+  };
+  const outcomes = () =>
+    tracer.messages
+      .map((each) => diagnoser.diagnoseMessage(each))
+      .map(({ status, path }) => `${status} ${path.join('')}`);
+  return { tracer, send, outcomes };
+}
+
+describe('UnicastDiagnoser', () => {
+  test('reports a routing loop whether a node or the hop limit ends it', () => {
+    const { send, outcomes } = createTracer();
+    send('abcb', { id: 1 });
+    send('abcbcbcbcbc', { id: 2 });
+    send('abababababa');
+    expect(outcomes()).toEqual(['routing-loop abcb', 'routing-loop abcbcbcbcbc', 'routing-loop abababababa']);
+  });
+
+  test('follows the latest retransmission until one arrives', () => {
+    const { send, outcomes } = createTracer();
+    send('abcb', { id: 1 });
+    send('ac', { id: 1, isLost: true });
+    expect(outcomes()).toEqual(['packet-loss a']);
+    send('acd', { id: 1 });
+    send('ab', { id: 1, isLost: true });
+    expect(outcomes()).toEqual(['arrived acd']);
+  });
+
+  test("joins the hops of a message if a relay's report precedes the origin's report", () => {
+    const { tracer, outcomes } = createTracer();
+    tracer.onPacket(-20, 1, 3, 'private', 0, 10, 0, privateMessage('a', 0, 'psst', 'd', 8));
+    tracer.onPacket(-30, 0, 1, 'private', 0, 10, 0, privateMessage('a', 5, 'psst', 'd', 9));
+    expect(outcomes()).toEqual(['arrived abd']);
+  });
+
+  test('distinguishes messages that have the same text and no ID, in either dialect', () => {
+    const { send, outcomes } = createTracer();
+    send('abc', { isLost: true });
+    send('abcd', { dialect: 'reference' });
+    expect(outcomes()).toEqual(['packet-loss ab', 'arrived abcd']);
+  });
+});
+
+test('UnicastTracer retains only the last 1,000 private messages', () => {
+  const { tracer, send } = createTracer();
+  for (let id = 1; id <= 1_100; id++) send('ad', { id });
+  expect([tracer.messages.length, tracer.messages[0]?.id]).toEqual([1_000, 101]);
+});
