@@ -23,7 +23,7 @@ import type { GrpcServer } from './serve-node.js';
 
 /** Options for {@link EmbeddedNode.open}. */
 export interface EmbeddedNodeOptions
-  extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'peers' | 'strategy'> {
+  extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'limits' | 'peers' | 'strategy'> {
   /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
   readonly peers?: readonly NodeOrAddress[] | undefined;
   /** Dissemination strategy: a built-in name, or a function that creates a custom strategy. Default: `tree`. */
@@ -34,6 +34,11 @@ export interface EmbeddedNodeOptions
   readonly uiPort?: number | undefined;
   /** Host for the gRPC API. Default: 127.0.0.1. */
   readonly uiHost?: string | undefined;
+  /**
+   * Maximum number of API connections with a call in progress. Further callers receive `TOO_MANY_CONNECTIONS`.
+   * Default: 256.
+   */
+  readonly maxConnections?: number | undefined;
   /** Certificate directory, which enables mutual TLS for the API. Missing certificates are created. */
   readonly tls?: string | undefined;
   /** File of bearer tokens that the API accepts. The file is created if it is missing. */
@@ -399,10 +404,10 @@ export class EmbeddedNode implements AsyncDisposable {
 
   private async serve(
     port: number,
-    { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile }: EmbeddedNodeOptions,
+    { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile, maxConnections }: EmbeddedNodeOptions,
   ): Promise<void> {
     const { serveNode } = await import('./serve-node.js'); // gRPC is slow to load, so load it only when needed.
-    this.server = await serveNode(this.udp, { host, port, insecure, tls, tokenFile, version: VERSION });
+    this.server = await serveNode(this.udp, { host, port, insecure, tls, tokenFile, maxConnections, version: VERSION });
     this.udp.info.uiAddress = this.server.address;
   }
 }

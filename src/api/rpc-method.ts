@@ -2,8 +2,10 @@
 //
 // An `RpcMethod` takes and returns encoded messages. `bindService` creates methods from handlers, which are plain
 // functions on decoded messages. `instrumentMethod` adds call metrics and converts exceptions to gRPC statuses.
+
 import { type CallContext, type CallOptions, Status } from 'nice-grpc-common';
 import { invalidRequest } from '../core/protocol/errors.js';
+import type { LimitMonitor } from '../node/limit-monitor.js';
 import { emitWarning, type InternalErrorHandler, toServerError } from './status.js';
 
 /** An encoded request, or a stream of encoded requests for a client-streaming method. */
@@ -160,6 +162,8 @@ export interface InstrumentationOptions {
   readonly onInternalError?: InternalErrorHandler | undefined;
   /** Observer that is notified of every call. */
   readonly calls?: CallObserver | undefined;
+  /** Monitor that logs and counts the calls that exceed a limit. */
+  readonly limits?: LimitMonitor | undefined;
 }
 
 /**
@@ -168,7 +172,7 @@ export interface InstrumentationOptions {
  */
 export function instrumentMethod(
   method: RpcMethod,
-  { onInternalError = emitWarning, calls }: InstrumentationOptions,
+  { onInternalError = emitWarning, calls, limits }: InstrumentationOptions,
 ): RpcMethod {
   calls?.add(method);
   return {
@@ -181,6 +185,7 @@ export function instrumentMethod(
         for await (const response of method.call(requests, context)) yield response;
         if (!context.signal.aborted) status = Status.OK;
       } catch (error) {
+        limits?.recordError(error);
         const serverError = toServerError(error, context, onInternalError);
         status = serverError.code;
         throw serverError;

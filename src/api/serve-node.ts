@@ -41,7 +41,7 @@ export function serveNode(control: NodeControl, options: ServeNodeOptions): Prom
     ...createAttachmentStubs(),
     ...createReflectionMethods([NodeServiceDefinition.fullName]),
   ];
-  return listen({ ...options, shutdown }, methods);
+  return listen({ limits: control.limits, ...options, shutdown }, methods);
 }
 
 /**

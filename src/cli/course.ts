@@ -1,5 +1,6 @@
 // `peerster course start`: a drop-in replacement for the reference program of the EPFL course (CS-438, 2021 and later).
 // The course's integration tests start that program alongside the students' nodes.
+
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,11 +10,14 @@ import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { Course2021Node, type Course2021NodeOptions } from '../coursework/reference-node/course-2021-node.js';
 import { createHttpProxy, parseGoDuration } from '../coursework/reference-node/http-proxy.js';
+import type { LimitMonitor } from '../node/limit-monitor.js';
+import { formatLogLine } from '../node/logging/log-line.js';
 import { replaceFile } from '../node/storage/partial-files.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import { whenAborted } from '../node/when-aborted.js';
 import { VERSION } from '../version.js';
 import { commanderCommand, integerParser, parseFraction } from './commander-command.js';
+import { type LogFormatter, runAsDaemon } from './daemon.js';
 import type { Io } from './io.js';
 import { findWebUiFile } from './web-files.js';
 
@@ -77,7 +81,9 @@ export const courseCommand = commanderCommand((io: Io) =>
         .addOption(new Option('--totalpeers <number>').hideHelp())
         .addOption(new Option('--paxosid <number>').hideHelp())
         .addOption(new Option('--paxosproposerretry <duration>').hideHelp())
-        .action((flags: StartFlags) => start(flags, io)),
+        .action((flags: StartFlags) =>
+          runAsDaemon(io, formatLog, (redirected, { limits }) => start(flags, redirected, limits)),
+        ),
     )
     .addHelpText('after', EXAMPLES),
 );
@@ -98,7 +104,9 @@ interface StartFlags extends Course2021NodeOptions {
   readonly uiport?: number;
 }
 
-async function start(flags: StartFlags, io: Io): Promise<void> {
+const formatLog: LogFormatter = (...entry) => formatLogLine({ name: 'course', format: 'pretty' }, ...entry);
+
+async function start(flags: StartFlags, io: Io, limits: LimitMonitor): Promise<void> {
   const stopped = whenAborted(io.stopSignal());
   const node = await Course2021Node.open(flags);
   const http = createHttpProxy(node);
@@ -112,7 +120,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
       );
     });
     const proxy = formatAddress({ host, port: bound });
-    const page = flags.uiport === undefined ? undefined : await serveWebUi(node, flags.uiport);
+    const page = flags.uiport === undefined ? undefined : await serveWebUi(node, flags.uiport, limits);
     for (const [at, address] of [proxy, node.address].entries()) replaceFile(files[at] as string, address, 0o644);
     io.out(
       `Node ${node.address} started. Control API: http://${proxy}${page === undefined ? '' : `, web UI: ${page}`}\n`,
@@ -133,7 +141,7 @@ const NO_FILES_MESSAGE =
  * Serves the gRPC API and the web UI, and returns the URL of the web UI. The server code is loaded on demand because
  * the course's tests start many nodes at once and allow each only five seconds to start.
  */
-async function serveWebUi({ core }: Course2021Node, port: number): Promise<string> {
+async function serveWebUi({ core }: Course2021Node, port: number, limits: LimitMonitor): Promise<string> {
   const [{ serveNode }, { serveWeb }] = await Promise.all([
     import('../api/serve-node.js'),
     import('../api/gateway/web-server.js'),
@@ -141,6 +149,7 @@ async function serveWebUi({ core }: Course2021Node, port: number): Promise<strin
   const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, filesDisabledReason: NO_FILES_MESSAGE };
   const server = await serveNode(core, {
     ...options,
+    limits,
     labels: { ...UI_PORT_LABELS, port: 'web UI', portFlag: '--uiport' },
   });
   core.info.uiAddress = server.address;

@@ -4,9 +4,10 @@
 // in-process. Commands report failure by throwing: `UsageError` exits with status 2, `ExitError` with its own status,
 // and any other error with status 1 (see main.ts).
 
-import { writeFileSync } from 'node:fs';
+import { closeSync, fstatSync, writeFileSync, writeSync } from 'node:fs';
 import type { Command as Parser } from 'commander';
 import { PeersterError } from '../core/protocol/errors.js';
+import { setBlocking } from '../node/logging/line-writer.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
 
 /** The environment variables, standard streams and stop signal of a command. Tests substitute a fake. */
@@ -20,6 +21,11 @@ export interface Io {
   /** Writes text to standard error without appending a newline. */
   err(text: string): void;
   /**
+   * Writes a progress update to standard error, or discards it if the terminal is halted. Waiting for the terminal
+   * would stall a run on real sockets. If this method is absent, use `err`.
+   */
+  progress?(text: string): void;
+  /**
    * Makes the command run to completion even if standard output is closed early. By default, a broken pipe ends the
    * process silently with status 0. Call this method if the exit status reports a result, such as a failed test.
    */
@@ -30,12 +36,13 @@ export interface Io {
   readonly outFd: number;
   readonly errFd: number;
   /**
-   * Returns a signal that is aborted when the command should stop: on SIGTERM or SIGINT, or when the IPC channel to the
-   * parent of an isolated process closes. If PEERSTER_EXIT_ON_STDIN_CLOSE is set, closing standard input also aborts
-   * the signal, so a crashed harness leaves no processes behind.
+   * Returns a signal that is aborted when the command should stop: on SIGTERM or SIGINT, on SIGHUP if the command
+   * writes to a terminal, or when the IPC channel to the parent of an isolated process closes. If
+   * PEERSTER_EXIT_ON_STDIN_CLOSE is set, closing standard input also aborts the signal, so a crashed harness leaves no
+   * processes behind.
    *
    * The first call installs the signal handlers. After the signal has been aborted, another stop request exits the
-   * process immediately.
+   * process immediately, unless it is a duplicate of the first request.
    */
   stopSignal(): AbortSignal;
 }
@@ -73,6 +80,16 @@ export function systemIo(): SystemIo {
       if (process.stderr.listenerCount('error') === 0) process.stderr.on('error', () => {});
       process.stderr.write(text);
     },
+    progress(text) {
+      if (process.platform === 'win32') return void process.stderr.write(text);
+      setBlocking(process.stderr, false);
+      try {
+        writeSync(2, text);
+      } catch {
+        // The next update replaces this one.
+      }
+      setBlocking(process.stderr, true);
+    },
     get isInteractive() {
       return process.stderr.isTTY;
     },
@@ -86,6 +103,7 @@ export function systemIo(): SystemIo {
 function standardOutput(): Pick<SystemIo, 'out' | 'onFlushed' | 'preserveExitStatus'> {
   let [isOpen, preservesStatus] = [false, false];
   const onError = (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EIO' && process.stdout.isTTY) return; // The terminal has closed, and SIGHUP ends the command.
     if (error.code !== 'EPIPE' || !preservesStatus) exitOnWriteError(error);
   };
   return {
@@ -134,18 +152,62 @@ export function writeOutput(file: string, text: string, io: Pick<Io, 'out'>): vo
   }
 }
 
+/**
+ * Replaces the signal defaults of Node.js that are wrong for a long-running program.
+ *
+ * - SIGUSR1 would open a debugger port, through which any local user could run code. SIGUSR2 would end the process.
+ *   Log rotation scripts commonly send both signals.
+ * - SIGHUP would end the process even under `nohup`, because Node.js resets ignored signals at startup. `nohup` also
+ *   redirects the output away from the terminal, so SIGHUP is ignored if neither output stream is a terminal.
+ */
+export function ignoreStraySignals(): void {
+  if (process.platform === 'win32') return;
+  for (const signal of ['SIGUSR1', 'SIGUSR2', ...(writesToTerminal() ? [] : ['SIGHUP'])]) process.on(signal, () => {});
+  process.once('exit', closeDeadTerminals);
+}
+
+/**
+ * Closes the standard streams of a terminal that has hung up. Node.js restores the terminal's settings at exit, and
+ * aborts with a failed assertion if it cannot.
+ */
+function closeDeadTerminals(): void {
+  for (const fd of [0, 1, 2])
+    if (fstatSync(fd).isCharacterDevice() && !process.getBuiltinModule('node:tty').isatty(fd)) closeSync(fd);
+}
+
+let hasTerminal: boolean | undefined;
+
+/** Reports whether an output stream is a terminal. The result is cached because it changes when the terminal closes. */
+function writesToTerminal(): boolean {
+  // Check the file type first, so that the stream is not created for a pipe or a file.
+  hasTerminal ??=
+    (fstatSync(1).isCharacterDevice() && process.stdout.isTTY === true) ||
+    (fstatSync(2).isCharacterDevice() && process.stderr.isTTY === true);
+  return hasTerminal;
+}
+
+/**
+ * Time within which a second stop signal counts as a duplicate of the first. Wrappers such as `timeout` and `npm run`
+ * forward a signal that the process also receives as a member of their process group.
+ */
+const DUPLICATE_SIGNAL_MS = 250;
+
 let stopController: AbortController | undefined;
 
 function stopSignal(): AbortSignal {
   if (stopController !== undefined) return stopController.signal;
   const controller = new AbortController();
   stopController = controller;
+  let stoppedAt = 0;
   const stop = (status: number) => () => {
-    if (controller.signal.aborted) process.exit(status);
+    if (!controller.signal.aborted) stoppedAt = performance.now();
+    else if (performance.now() - stoppedAt > DUPLICATE_SIGNAL_MS) process.exit(status);
     controller.abort();
   };
   process.on('SIGTERM', stop(143));
   process.on('SIGINT', stop(130));
+  // Closing a terminal can send SIGHUP more than once, so a repeated SIGHUP does not cut the shutdown short.
+  if (writesToTerminal()) process.on('SIGHUP', () => controller.abort());
   // The parent of an isolated process disconnects when it is stopped or dies.
   if (process.connected) process.once('disconnect', stop(130));
   if (process.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) process.stdin.on('close', stop(0)).resume();

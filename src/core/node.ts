@@ -27,7 +27,7 @@ import { type PeerInfo, Peers } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from './protocol/events.js';
-import { LIMITS } from './protocol/limits.js';
+import { LIMITS, type LimitName } from './protocol/limits.js';
 import { memoryLimits } from './protocol/memory-limits.js';
 import {
   addressValidationStatus,
@@ -671,6 +671,10 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
 
   emit(event: NodeEvent): void {
     this.host.emit(event);
+  }
+
+  onLimit(name: LimitName): void {
+    this.host.onLimit?.(name);
   }
 }
 

@@ -7,6 +7,7 @@
 import { Node, type NodeOptions } from '../core/node.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
+import type { LimitName } from '../core/protocol/limits.js';
 import { Capability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
 import {
   type Bundle,
@@ -77,8 +78,16 @@ export class Endpoint implements Outbox {
   }
 
   emit(event: NodeEvent): void {
-    if (event.kind === 'dropped') this.options.counters.countDrop(event.reason);
+    if (event.kind === 'dropped') {
+      this.options.counters.countDrop(event.reason);
+      // The codec rejects oversize datagrams. The core, which reports no size, rejects oversize strategy messages.
+      if (event.reason === 'oversize') this.onLimit(event.bytes > 0 ? 'datagramBytes' : 'strategyMessageBytes');
+    }
     if (this.options.wants(event.kind)) this.options.emit(event);
+  }
+
+  onLimit(name: LimitName): void {
+    this.options.host.onLimit?.(name);
   }
 
   private drop(reason: DropReason, from: Peer, bytes: number): void {
@@ -96,7 +105,7 @@ export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Pee
 }
 
 /** The services that an `Endpoint` requires from its host. */
-interface EndpointHost extends DatagramSender {
+interface EndpointHost extends DatagramSender, Pick<Outbox, 'onLimit'> {
   /**
    * Schedules a call to `wake` at `deadline` (monotonic milliseconds), replacing any previous request. Infinity cancels
    * the request. Waking up early is harmless.

@@ -108,7 +108,9 @@ test('serveNode fails with a clear error if the address is not assigned to this 
 test('a client that leaks connections does not lock out other clients', async () => {
   const { server, client } = await startTestServer();
   const port = Number(server.address.split(':')[1]);
-  const idle = Array.from({ length: LIMITS.apiConnections }, () => connect(port, '127.0.0.1').on('error', () => {}));
+  const idle = Array.from({ length: LIMITS.apiConnections + LIMITS.spareConnections }, () =>
+    connect(port, '127.0.0.1').on('error', () => {}),
+  );
   await Promise.all(idle.map((socket) => once(socket.resume(), 'connect')));
   const ended = Promise.race(idle.map((socket) => once(socket, 'close')));
   expect((await client.getNode({})).node?.name).toBe('ann');

@@ -1,17 +1,11 @@
 // Adds TLS and access control to a gRPC port. Unauthorized calls are rejected at the HTTP/2 layer, before the gRPC
 // library receives them.
 import { X509Certificate } from 'node:crypto';
-import {
-  constants,
-  type Http2Server,
-  type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
-  type ServerHttp2Stream,
-} from 'node:http2';
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { abortStream, interceptStreams, rejectStream } from '../server/grpc-streams.js';
 import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
-import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 import { ensureCertificates } from '../tls/certificate-authority.js';
 import { CertificateDirectory } from '../tls/certificate-directory.js';
 import { createSecureServer } from '../tls/secure-server.js';
@@ -77,28 +71,19 @@ function protectPort(options: SharedPortOptions, control: AccessControl): Shared
   return new SharedPort(options);
 }
 
-type StreamListener = (
-  this: Http2Server,
-  stream: ServerHttp2Stream,
-  headers: IncomingHttpHeaders,
-  ...rest: unknown[]
-) => void;
-
 /**
  * Wraps the stream listeners of a gRPC server so that they receive only authorized calls, with the caller's scope in
  * the headers. Other calls are rejected before their request body is read.
  */
 function protectGrpc(listener: Server, access: AccessControl): void {
-  const server = listener as Http2Server;
-  const accept = server.listeners('stream') as StreamListener[];
-  server.removeAllListeners('stream');
-  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: unknown[]) => {
+  interceptStreams(listener, (stream, headers) => {
     try {
       headers[SCOPE_METADATA_KEY] = limitScope(authorizeStream(stream, headers, access), headers[SCOPE_METADATA_KEY]);
+      return true;
     } catch (error) {
-      return rejectStream(stream, error as PeersterError);
+      rejectStream(stream, error as PeersterError);
+      return false;
     }
-    for (const each of accept) each.call(server, stream, headers, ...rest);
   });
 }
 
@@ -118,37 +103,4 @@ function authorizeStream(
     response: stream,
     end,
   });
-}
-
-/** Rejects a call with a gRPC trailers-only response, as the library does when a handler throws. */
-function rejectStream(stream: ServerHttp2Stream, error: PeersterError): void {
-  stream.on('error', () => {}); // Ignore errors from a client that has already disconnected.
-  if (stream.destroyed || stream.closed) return;
-  stream.respond(
-    { ':status': 200, 'content-type': 'application/grpc+proto', ...statusHeaders(error) },
-    { endStream: true },
-  );
-  stream.close(constants.NGHTTP2_NO_ERROR);
-}
-
-/**
- * Ends a response that has already started, sending `error` in the trailers instead of the library's status. If the
- * client does not read the trailers, the next invocation resets the stream.
- */
-function abortStream(stream: ServerHttp2Stream, error: PeersterError): void {
-  if (stream.destroyed || stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-  // Ignore errors, because the gRPC library may still write to the stream after it has ended.
-  stream.on('error', () => {});
-  stream.removeAllListeners('wantTrailers');
-  stream.once('wantTrailers', () => stream.sendTrailers(statusHeaders(error)));
-  stream.end();
-}
-
-function statusHeaders(cause: PeersterError): OutgoingHttpHeaders {
-  const { error, details } = toStatus(cause);
-  return {
-    'grpc-status': String(error.code),
-    'grpc-message': encodeURI(error.details),
-    [STATUS_DETAILS_KEY]: Buffer.from(details).toString('base64'),
-  };
 }

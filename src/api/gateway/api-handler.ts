@@ -3,6 +3,7 @@
 // - Plain JSON calls, which this file decodes and encodes itself.
 // - Other Connect and gRPC-Web calls, which the Connect library handles.
 // - File uploads and downloads under `/files/`, whose bodies are the raw file contents.
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { type DescMethod, fromBinary, type Message, toBinary, toJson } from '@bufbuild/protobuf';
@@ -16,7 +17,8 @@ import {
   universalResponseToNodeResponse,
 } from '@connectrpc/connect-node';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
-import { PeersterError } from '../../core/protocol/errors.js';
+import { limitError, PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import {
   type NodeFile,
   type NodeServiceClient,
@@ -24,6 +26,7 @@ import {
   type ShareFileRequest,
   ShareFileResponse,
 } from '../../gen/peerster/v1/node.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
@@ -35,7 +38,11 @@ import { API_REGISTRY, parseJsonRequest } from './json.js';
 const NO_BUFFERING_HEADERS = Object.entries({ 'x-accel-buffering': 'no', 'cache-control': 'no-cache, no-transform' });
 
 /** Creates the HTTP handler for RPCs and file transfers. */
-export function createApiHandler(methods: readonly RpcMethod[], access?: AccessControl): HttpHandler {
+export function createApiHandler(
+  methods: readonly RpcMethod[],
+  access?: AccessControl,
+  limits?: LimitMonitor,
+): HttpHandler {
   const [handleCall, handleFile] = [createCallHandler(methods), createFileHandler(methods)];
   return async (request, response) => {
     const call = new AbortController();
@@ -44,8 +51,12 @@ export function createApiHandler(methods: readonly RpcMethod[], access?: AccessC
     try {
       if (access !== undefined) authorize(request, response, access, call);
       await (isTransfer(request) ? handleFile : handleCall)(request, response, call.signal);
+      // The Connect library refuses a large request itself, without throwing.
+      if (!isTransfer(request) && Number(request.headers['content-length']) > LIMITS.requestBytes)
+        limits?.record('requestBytes');
     } catch (error) {
-      sendError(response, ConnectError.from(error));
+      limits?.recordError(error);
+      sendError(response, error instanceof PeersterError ? fromPeersterError(error) : ConnectError.from(error));
     }
   };
 }
@@ -54,7 +65,7 @@ function isTransfer({ url = '' }: IncomingMessage): boolean {
   return url.startsWith(FILES_PATH);
 }
 
-/** Authorizes a request. Throws a ConnectError if the caller may not make the call. */
+/** Authorizes a request. Throws a PeersterError if the caller may not make the call. */
 function authorize(
   request: IncomingMessage,
   response: ServerResponse,
@@ -69,7 +80,7 @@ function authorize(
   } catch (error) {
     // Drain the request body, because browsers read the response only after sending the whole request.
     request.resume();
-    throw error instanceof PeersterError ? toAccessError(error) : error;
+    throw error;
   }
 }
 
@@ -78,12 +89,12 @@ function authorize(
  * the error in the call's protocol. A second invocation ends the response forcibly.
  */
 function terminateCall(response: ServerResponse, call: AbortController, reason: PeersterError): void {
-  const error = toAccessError(reason);
+  const error = fromPeersterError(reason);
   if (call.signal.aborted) sendError(response, error);
   else call.abort(error);
 }
 
-function toAccessError(cause: PeersterError): ConnectError {
+function fromPeersterError(cause: PeersterError): ConnectError {
   const { error, details } = toStatus(cause);
   return toConnectError(error, details);
 }
@@ -146,7 +157,7 @@ function createConnectHandlers(methods: Iterable<DecodedMethod>): ReadonlyMap<st
     grpc: false,
     acceptCompression: [compressionGzip],
     compressMinBytes: NEVER_COMPRESS_BYTES,
-    readMaxBytes: MAX_REQUEST_BYTES,
+    readMaxBytes: LIMITS.requestBytes,
   });
   for (const method of methods) addRoute(router, method);
   return new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
@@ -375,9 +386,6 @@ function encodeFilename(name: string): string {
   return encodeURIComponent(name).replaceAll(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`);
 }
 
-/** Maximum size of a request message, in bytes. The gRPC server has the same limit. */
-const MAX_REQUEST_BYTES = 4 * 1_024 * 1_024;
-
 /**
  * Yields the chunks of a request body. If the consumer stops early, the rest of the body is discarded, because browsers
  * read the response only after sending the whole request. Throws CANCELLED if the client aborts the request.
@@ -392,14 +400,18 @@ async function* readPieces(request: IncomingMessage): AsyncGenerator<Buffer, voi
   }
 }
 
-/** Reads the entire body of a request. Throws RESOURCE_EXHAUSTED if the body exceeds the size limit. */
+/** Reads the entire body of a request. Throws REQUEST_TOO_LARGE if the body exceeds the size limit. */
 async function readMessage(request: IncomingMessage): Promise<Buffer> {
   const pieces: Buffer[] = [];
   let length = 0;
   for await (const piece of readPieces(request)) {
     length += piece.length;
-    if (length > MAX_REQUEST_BYTES)
-      throw new ConnectError(`the request exceeds the limit of ${MAX_REQUEST_BYTES} bytes`, Code.ResourceExhausted);
+    if (length > LIMITS.requestBytes)
+      throw limitError(
+        'REQUEST_TOO_LARGE',
+        'requestBytes',
+        `the request exceeds the limit of ${LIMITS.requestBytes} bytes`,
+      );
     pieces.push(piece);
   }
   return Buffer.concat(pieces);

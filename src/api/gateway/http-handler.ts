@@ -20,6 +20,7 @@ const CONNECT_CODES: Readonly<Record<number, string>> = {
   403: 'permission_denied',
   404: 'unimplemented',
   408: 'deadline_exceeded',
+  429: 'resource_exhausted',
 };
 
 /**

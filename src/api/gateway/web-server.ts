@@ -1,5 +1,6 @@
 // The HTTP/1.1 server, which serves the web UI and exposes the API to browsers and `curl`. The server rejects
 // cross-origin API requests, unknown host names (to prevent DNS rebinding) and requests that stall.
+
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, isIP, type Socket, type Server as TcpServer } from 'node:net';
@@ -8,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
 import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
 import type { RpcMethod } from '../rpc-method.js';
@@ -99,7 +101,7 @@ const PLAYGROUND_FILE = 'playground.html';
 
 /** Creates the top-level handler, which serves the web UI at `/`, the playground, and the API on all other paths. */
 function createWebHandler(
-  { methods, port, access: secured }: ListeningServer,
+  { methods, port, access: secured, limits }: ListeningServer,
   page: string,
   policy: OriginPolicy,
 ): RequestListener {
@@ -109,7 +111,7 @@ function createWebHandler(
     ['', createPageHandler(page, services)],
     [PLAYGROUND_FILE, createPageHandler(join(dirname(page), PLAYGROUND_FILE), services)],
   ]);
-  const handleApi = createLazyApiHandler(methods, access);
+  const handleApi = createLazyApiHandler(methods, access, limits);
   const usesTls = access?.usesTls === true;
   return (request, response) => {
     const handlePage = pages.get((request.url ?? '').replace(/^\/|\?.*$/g, ''));
@@ -139,9 +141,14 @@ function redirectToTls(
 }
 
 /** Creates an API handler that loads the Connect library on the first request, so that startup stays fast. */
-function createLazyApiHandler(methods: readonly RpcMethod[], access: AccessControl | undefined): RequestListener {
+function createLazyApiHandler(
+  methods: readonly RpcMethod[],
+  access: AccessControl | undefined,
+  limits: LimitMonitor | undefined,
+): RequestListener {
   let loaded: Promise<HttpHandler> | undefined;
-  const load = async (): Promise<HttpHandler> => (await import('./api-handler.js')).createApiHandler(methods, access);
+  const load = async (): Promise<HttpHandler> =>
+    (await import('./api-handler.js')).createApiHandler(methods, access, limits);
   return (request, response) => {
     loaded ??= load();
     void loaded.then((handler) => handler(request, response)).catch(() => response.destroy());

@@ -1,7 +1,7 @@
 // The WatchEvents handler. Unlike messages, events are not stored in a log, so each watcher has its own bounded queue.
 
 import type { NodeEvent } from '../../core/protocol/events.js';
-import { LIMITS } from '../../core/protocol/limits.js';
+import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
 import { toEventKinds, toTraceEvent } from '../messages/event-messages.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
@@ -22,13 +22,15 @@ export class WatchQueue {
     private readonly byteCapacity: number = LIMITS.queuedEventBytes,
   ) {}
 
-  push(event: NodeEvent, at: number): void {
+  /** Adds an event. If the queue is full, drops the event and returns the limit that was reached. */
+  push(event: NodeEvent, at: number): LimitName | undefined {
     if (this.events.length >= this.capacity || this.bytes >= this.byteCapacity) {
       this.missed++;
-      return;
+      return this.bytes >= this.byteCapacity ? 'queuedEventBytes' : 'queuedEvents';
     }
     this.events.push({ event, at });
     this.bytes += estimateEventBytes(event);
+    return undefined;
   }
 
   /** Empties the queue. Returns the queued events and the number of later events that were dropped. */
@@ -63,7 +65,8 @@ export const watchEvents: NodeHandler<'watchEvents', ReadonlyServiceContext> = a
   const queue = new WatchQueue();
   const waiter = context.notifier.register(signal);
   const unsubscribe = context.control.onEvent(kinds, (event) => {
-    queue.push(event, context.wallTime(context.control.clock.now()));
+    const exceeded = queue.push(event, context.wallTime(context.control.clock.now()));
+    if (exceeded !== undefined) context.control.limits?.record(exceeded);
     waiter.wake();
   });
   try {

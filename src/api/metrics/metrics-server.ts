@@ -1,8 +1,11 @@
 // An HTTP server for Prometheus metrics and for liveness and readiness probes.
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import type { HttpHandler } from '../gateway/http-handler.js';
@@ -25,12 +28,6 @@ export interface MetricsServer {
 }
 
 /**
- * Maximum number of concurrent connections. At the limit, a new connection evicts an idle one. Otherwise, any client
- * could block the liveness probe and cause the node to be restarted.
- */
-const MAX_CONNECTIONS = 64;
-
-/**
  * Serves `/metrics`, `/livez` and `/readyz` over HTTP. The endpoints are read-only and expose no message contents, so
  * they use neither TLS nor authentication. Throws INVALID_ADDRESS if the port cannot be bound.
  */
@@ -38,12 +35,14 @@ export async function serveMetrics(
   { host, port, flag }: MetricsAddress,
   metrics: MetricRegistry,
   health: HealthChecks,
+  limits?: LimitMonitor,
 ): Promise<MetricsServer> {
   const handler = createMetricsHandler(metrics, health);
   const server = createServer(
     (request, response) => void Promise.resolve(handler(request, response)).catch(() => response.destroy()),
   );
-  new ConnectionLimit(MAX_CONNECTIONS).watchHttp(server);
+  const max = LIMITS.metricsConnections;
+  new ConnectionLimit({ max, spare: max, limits, name: 'metricsConnections' }).watchHttp(server);
   const bound = await openPort(server, host, port).catch((error: unknown) => {
     throw new PeersterError(
       'INVALID_ADDRESS',

@@ -25,7 +25,10 @@ export async function serveNodeMetrics(
   addNodeMetrics(metrics, control);
   addProcessMetrics(metrics);
   const calls = new CallMetrics(metrics);
-  return { ...(await serveMetrics(address, metrics, createNodeHealthChecks(control, isPaused))), calls };
+  return {
+    ...(await serveMetrics(address, metrics, createNodeHealthChecks(control, isPaused), control.limits)),
+    calls,
+  };
 }
 
 /**

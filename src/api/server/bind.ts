@@ -14,9 +14,14 @@ export interface BindOptions extends AccessOptions {
   readonly port: number;
   /** Whether to allow a non-loopback address without TLS. */
   readonly insecure: boolean;
+  /** Maximum number of connections with a call in progress. The default is `LIMITS.apiConnections`. */
+  readonly maxConnections?: number | undefined;
   /** Port and flag names for error messages. The default is `UI_PORT_LABELS`. */
   readonly labels?: PortLabels;
 }
+
+/** Highest allowed connection limit. Linux allows a process at most 1,048,576 file descriptors by default. */
+export const MAX_CONNECTION_LIMIT = 1_000_000;
 
 /** The names that error messages use for a port, for the command that opens it, and for that command's flags. */
 export interface PortLabels {

@@ -1,63 +1,139 @@
-// Limits the number of open connections to the API server.
+// Limits the connections of a server and the streams of each connection, in a way that callers can understand.
+//
+// A connection is busy while it has a call in progress, and idle otherwise. The limit applies to busy connections. The
+// server keeps accepting connections at the limit and fails their calls with RESOURCE_EXHAUSTED, because a client
+// cannot distinguish a closed connection from a server that is not running. To bound the number of file descriptors,
+// only a fixed number of spare connections may be open. Beyond that number, the connection that has been idle the
+// longest is closed, so a client that leaks connections cannot lock out other clients.
 
-import type { Server } from 'node:http';
-import type { Http2Server, Http2Session } from 'node:http2';
+import type { RequestListener, Server } from 'node:http';
+import type { Http2Server, Http2Session, ServerHttp2Stream } from 'node:http2';
 import type { Socket, Server as TcpServer } from 'node:net';
+import { limitError, type PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { rejectRequest } from '../gateway/http-handler.js';
+import { interceptStreams, rejectStream } from './grpc-streams.js';
 
 type Connection = Socket | Http2Session;
 
-/**
- * Limits the number of open connections of a server. At the limit, a new connection evicts the connection that has been
- * idle the longest, so that a client that leaks connections cannot lock out other clients. If every connection has an
- * active call, the new connection is closed instead.
- */
+interface ConnectionLimitOptions {
+  /** Maximum number of busy connections. */
+  readonly max: number;
+  /** Number of connections that may be open in addition to `max`. */
+  readonly spare: number;
+  readonly limits?: LimitMonitor | undefined;
+  /** Name under which to record refusals and evictions. By default, the names of the API's limits are used. */
+  readonly name?: LimitName;
+}
+
+/** The calls in progress on one connection. */
+interface Usage {
+  calls: number;
+  /** Number of calls with a streaming response, which are included in `calls`. */
+  streams: number;
+}
+
+/** Health checks are exempt from the limit, because a failed probe would cause a busy server to be restarted. */
+const HEALTH_CHECK_PATH = '/grpc.health.v1.Health/Check';
+
+/** Enforces the connection limit across all gRPC and HTTP servers that it watches. */
 export class ConnectionLimit {
-  /** Number of active calls on each open connection. */
-  private readonly calls = new Map<Connection, number>();
-  /** Connections without an active call, starting with the least recently used. */
+  private readonly open = new Map<Connection, Usage>();
+  /** Connections without a call in progress, starting with the least recently used. */
   private readonly idle = new Set<Connection>();
 
-  constructor(private readonly maxConnections: number) {}
+  constructor(private readonly options: ConnectionLimitOptions) {}
 
-  /** Applies the limit to the HTTP/2 sessions of a gRPC server. */
-  watchGrpc(listener: TcpServer): void {
-    const server = listener as Http2Server;
-    server.on('session', (session) => this.add(session));
-    server.on('stream', (stream) => stream.session && this.onCall(stream.session, stream));
+  /**
+   * Applies the limit to a gRPC server. The server's `stream` listeners must already be registered.
+   *
+   * @param streamingPaths Paths of the methods that have a streaming response.
+   */
+  watchGrpc(listener: TcpServer, streamingPaths: ReadonlySet<string> = new Set()): void {
+    (listener as Http2Server).on('session', (session) => this.add(session));
+    interceptStreams(listener, (stream, { ':path': path = '' }) => {
+      if (path === HEALTH_CHECK_PATH || stream.session === undefined) return true;
+      const error = this.beginCall(stream.session, stream, streamingPaths.has(path));
+      if (error !== undefined) rejectStream(stream, error);
+      else stream.once('close', () => isRequestTooLarge(stream) && this.options.limits?.record('requestBytes'));
+      return error === undefined;
+    });
   }
 
+  /** Applies the limit to an HTTP server. The server's `request` listeners must already be registered. */
   watchHttp(server: Server): void {
+    const accept = server.listeners('request') as RequestListener[];
     server.on('connection', (socket: Socket) => this.add(socket));
-    server.on('request', ({ socket }, response) => this.onCall(socket, response));
+    server.removeAllListeners('request').on('request', (request, response) => {
+      const error = this.beginCall(request.socket, response, false);
+      if (error !== undefined) rejectRequest(response, 429, error.message);
+      else for (const each of accept) each.call(server, request, response);
+    });
   }
 
   add(connection: Connection): void {
-    this.calls.set(connection, 0);
+    const { max, spare, limits, name = 'spareConnections' } = this.options;
+    this.open.set(connection, { calls: 0, streams: 0 });
     this.idle.add(connection);
     connection.once('close', () => this.remove(connection));
     const [idlest] = this.idle;
-    if (this.calls.size <= this.maxConnections || idlest === undefined) return;
+    if (this.open.size <= max + spare || idlest === undefined) return;
     this.remove(idlest);
     idlest.destroy();
+    limits?.record(name);
   }
 
   /** Stops tracking a connection that has closed or has been handed over to the gRPC or HTTP server. */
   remove(connection: Connection): void {
-    this.calls.delete(connection);
+    this.open.delete(connection);
     this.idle.delete(connection);
   }
 
-  /** Marks a connection as busy until `call` emits `close`. */
-  private onCall(connection: Connection, call: { once(event: 'close', listener: () => void): unknown }): void {
-    this.change(connection, 1);
-    call.once('close', () => this.change(connection, -1));
+  /** Marks a connection as busy until `call` emits `close`, or returns the error with which to refuse the call. */
+  private beginCall(
+    connection: Connection,
+    call: { once(event: 'close', listener: () => void): unknown },
+    isStreaming: boolean,
+  ): PeersterError | undefined {
+    const usage = this.open.get(connection);
+    if (usage === undefined) return undefined;
+    const error = this.check(usage, isStreaming);
+    if (error !== undefined) {
+      this.options.limits?.recordError(error);
+      return error;
+    }
+    this.idle.delete(connection);
+    usage.streams += Number(isStreaming);
+    if (++usage.calls === LIMITS.callsPerConnection) this.options.limits?.record('callsPerConnection');
+    call.once('close', () => {
+      usage.streams -= Number(isStreaming);
+      if (--usage.calls === 0 && this.open.has(connection)) this.idle.add(connection);
+    });
+    return undefined;
   }
 
-  private change(connection: Connection, by: 1 | -1): void {
-    const calls = this.calls.get(connection);
-    if (calls === undefined) return;
-    this.calls.set(connection, calls + by);
-    if (calls + by === 0) this.idle.add(connection);
-    else this.idle.delete(connection);
+  private check({ calls, streams }: Usage, isStreaming: boolean): PeersterError | undefined {
+    const { max, name } = this.options;
+    if (calls === 0 && this.open.size - this.idle.size >= max) {
+      const advice =
+        name === undefined
+          ? 'close unused watches, share one connection between calls, or restart the server with a higher --max-connections'
+          : 'try again later';
+      const message = `too many connections are in use (limit: ${max}); ${advice}`;
+      return limitError('TOO_MANY_CONNECTIONS', name ?? 'apiConnections', message, max);
+    }
+    if (!isStreaming || streams < LIMITS.streamsPerConnection) return undefined;
+    return limitError(
+      'TOO_MANY_STREAMS',
+      'streamsPerConnection',
+      `too many streaming calls on this connection (limit: ${LIMITS.streamsPerConnection}); close unused watches, or open another connection`,
+    );
   }
+}
+
+/** Reports whether the gRPC library refused a call because of its size. The library has no hook for this case. */
+function isRequestTooLarge({ sentHeaders, sentTrailers }: ServerHttp2Stream): boolean {
+  const message = (sentTrailers ?? sentHeaders)?.['grpc-message'];
+  return typeof message === 'string' && message.startsWith('Received%20message') && message.includes('larger');
 }

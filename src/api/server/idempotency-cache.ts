@@ -24,11 +24,14 @@ export class IdempotencyCache<Result> {
    * used for a different request, and INVALID_REQUEST if the ID is too long.
    */
   getOrRun(id: string, request: string, run: () => Promise<Result>): Promise<Result> {
-    if (id.length > LIMITS.requestIdLength)
-      throw apiError(
+    if (id.length > LIMITS.requestIdLength) {
+      const error = apiError(
         'INVALID_REQUEST',
         (term) => `${term('request_id')} must be at most ${LIMITS.requestIdLength} characters long`,
+        { limit: String(LIMITS.requestIdLength) },
       );
+      throw Object.assign(error, { limitName: 'requestIdLength' });
+    }
     const cached = this.entries.get(id);
     if (cached === undefined) return this.remember(id, fingerprint(request), run());
     if (cached.request !== fingerprint(request))

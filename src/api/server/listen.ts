@@ -13,8 +13,9 @@ import {
   type MethodDefinition,
 } from 'nice-grpc';
 import { formatAddress } from '../../core/protocol/address.js';
-import type { ErrorCode } from '../../core/protocol/errors.js';
+import { type ErrorCode, invalidSetting } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { processMemory } from '../../node/process-memory.js';
 import type { PortAccess } from '../access/port-access.js';
 import { DEADLINE_METADATA_KEY } from '../call-context.js';
@@ -28,7 +29,7 @@ import {
 } from '../rpc-method.js';
 import { closedError } from '../status.js';
 import { GRPC_STATUS_CODES } from '../status-codes.js';
-import { type BindOptions, checkBindHost, toBindError } from './bind.js';
+import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
 import { ConnectionLimit } from './connection-limit.js';
 import type { SharedPort } from './shared-port.js';
 
@@ -63,6 +64,7 @@ function connectionLimits(): ChannelOptions {
     'grpc.keepalive_timeout_ms': 20_000,
     'grpc.max_connection_idle_ms': 600_000,
     'grpc.max_concurrent_streams': LIMITS.callsPerConnection,
+    'grpc.max_receive_message_length': LIMITS.requestBytes,
     'grpc-node.max_session_memory': Math.ceil(Math.min(64, processMemory() / 16 / 1_000_000)),
   };
 }
@@ -73,6 +75,7 @@ export interface ListeningServer extends GrpcServer, BoundPort {
   readonly methods: readonly RpcMethod[];
   /** The limit on the number of open connections. */
   readonly connections: ConnectionLimit;
+  readonly limits: LimitMonitor | undefined;
   /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
   /** The dispatcher that routes the port's connections by protocol. Undefined if access control is disabled. */
@@ -84,7 +87,11 @@ export interface ListeningServer extends GrpcServer, BoundPort {
  * and INVALID_SETTING if the certificates or the token file are unusable.
  */
 export async function listen(options: ListenOptions, handled: readonly RpcMethod[]): Promise<ListeningServer> {
-  const { port: requestedPort, shutdown, calls } = options;
+  const { port: requestedPort, shutdown, calls, limits, maxConnections = LIMITS.apiConnections } = options;
+  if (!Number.isInteger(maxConnections) || maxConnections < 1 || maxConnections > MAX_CONNECTION_LIMIT)
+    throw invalidSetting(
+      `invalid maxConnections value ${maxConnections}: must be an integer between 1 and ${MAX_CONNECTION_LIMIT}`,
+    );
   const host = checkBindHost(options);
   const access = await openAccess(options);
   const server = createServer({ interceptors: [confirmStreamEnds, passDeadline], ...connectionLimits() });
@@ -98,8 +105,9 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
       throw toBindError(error, options, host);
     },
   );
-  const connections = new ConnectionLimit(LIMITS.apiConnections);
-  for (const listener of bound.listeners) connections.watchGrpc(listener);
+  const connections = new ConnectionLimit({ max: maxConnections, spare: LIMITS.spareConnections, limits });
+  const streamingPaths = new Set(methods.filter(({ responseStream }) => responseStream).map(({ path }) => path));
+  for (const listener of bound.listeners) connections.watchGrpc(listener, streamingPaths);
   const sharedPort = access?.protect({ ...bound, connections });
   if (access !== undefined && calls !== undefined) access.control.onRejected = observeRejections(methods, calls);
   let closing: Promise<void> | undefined;
@@ -108,6 +116,7 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
     host,
     methods,
     connections,
+    limits,
     access,
     sharedPort,
     address: formatAddress({ host, port: bound.port }),

@@ -3,7 +3,7 @@ import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { tryPrintHelpOrVersion } from '../help.js';
-import { systemIo } from '../io.js';
+import { ignoreStraySignals, systemIo } from '../io.js';
 import { loadBundle } from './bundle.js';
 import { installStackTraceMapping } from './stack-traces.js';
 
@@ -16,7 +16,7 @@ installStackTraceMapping(__filename, bundlePath);
 // Node's default handler would print a long line of generated code above the stack trace.
 process.on('uncaughtException', (error: unknown) => {
   // Unlike `error.stack`, `inspect` includes the cause and the error code, and accepts any thrown value.
-  writeSync(2, `peerster: ${inspect(error)}\n`);
+  createDirectWriter(2, () => {})(`peerster: ${inspect(error)}\n`);
   process.exit(1);
 });
 
@@ -26,6 +26,7 @@ const status = tryPrintHelpOrVersion(argv, {
   out: createDirectWriter(1, (text) => io.out(text)),
   err: createDirectWriter(2, (text) => io.err(text)),
 });
+if (status === undefined) ignoreStraySignals();
 if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
 // Exit explicitly after the command finishes, because open connections would keep the process alive.

@@ -1,7 +1,10 @@
 // `peerster network`: the options and help of its subcommands. Each subcommand loads its implementation on demand, so
 // that help and shell completion stay fast.
+
 import { Argument, InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
+import { MAX_CONNECTION_LIMIT } from '../../api/server/bind.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { collectValues, commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
@@ -177,6 +180,12 @@ function serveParser(io: Io): Parser {
       attachOption(
         'file that lists running nodes to attach to when a network does not specify an engine (see docs/guides/attached-nodes.md)',
       ),
+    )
+    .option(
+      '--max-connections <number>',
+      'maximum number of connections with a call in progress, such as a watch; further callers receive RESOURCE_EXHAUSTED',
+      integerParser(1, MAX_CONNECTION_LIMIT),
+      LIMITS.apiConnections,
     )
     .optionsGroup('Security options:')
     .option(

@@ -2,11 +2,13 @@
 
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import { checkBindHost, parseOrigins } from '../../api/server/bind.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
-import { LineWriter } from '../../node/logging/line-writer.js';
+import { formatLogLine } from '../../node/logging/log-line.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
+import { type Daemon, type LogFormatter, runAsDaemon } from '../daemon.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
@@ -20,6 +22,7 @@ export interface ServeFlags extends ProgramFlags {
   readonly port: number;
   readonly host: string;
   readonly insecure?: boolean;
+  readonly maxConnections?: number;
   /** Public URLs of the web UI behind a reverse proxy. */
   readonly publicUrl?: readonly string[];
   readonly tls?: string;
@@ -39,13 +42,21 @@ export interface ServeFlags extends ProgramFlags {
 }
 
 /** Runs a network server until the process receives SIGTERM or Ctrl-C. */
-export async function serve(flags: ServeFlags, io: Io): Promise<void> {
-  if (flags.output !== 'json') return serveUntilStopped(flags, io, (text) => io.err(`${text}\n`));
+export function serve(flags: ServeFlags, io: Io): Promise<void> {
+  const format: LogFormatter = (level, message, fields) =>
+    flags.output === 'json'
+      ? formatJsonLine({ node: undefined, level, message }, fields)
+      : formatLogLine({ name: 'network', format: 'pretty' }, level, message, fields);
+  return runAsDaemon(io, format, (redirected, daemon) => serveAndLog(flags, redirected, daemon));
+}
+
+async function serveAndLog(flags: ServeFlags, io: Io, { err, limits }: Daemon): Promise<void> {
+  if (flags.output !== 'json') return serveUntilStopped(flags, io, limits, (text) => io.err(`${text}\n`));
   const log = (message: string, level: LogLevel): void =>
     io.err(`${formatJsonLine({ node: undefined, level, message })}\n`);
-  logProcessErrorsAsJson(undefined, new LineWriter(io.errFd));
+  logProcessErrorsAsJson(undefined, err);
   try {
-    await serveUntilStopped(flags, io, log);
+    await serveUntilStopped(flags, io, limits, log);
   } catch (error) {
     log((error as Error).message, 'error');
     throw new ExitError(error instanceof UsageError ? 2 : 1);
@@ -55,6 +66,7 @@ export async function serve(flags: ServeFlags, io: Io): Promise<void> {
 async function serveUntilStopped(
   flags: ServeFlags,
   io: Io,
+  limits: LimitMonitor,
   log: (text: string, level: LogLevel) => void,
 ): Promise<void> {
   const {
@@ -81,6 +93,8 @@ async function serveUntilStopped(
     insecure,
     tls,
     tokenFile,
+    maxConnections: flags.maxConnections,
+    limits,
     dataDirectory: data,
     onNotice: (advice) => log(`peerster network: ${advice}`, 'info'),
     onInternalError: (message, error) =>

@@ -12,6 +12,8 @@ import { Node } from '../../../clients/typescript/src/node.js';
 import { formatPercent } from '../../core/format.js';
 import { Random } from '../../core/protocol/random.js';
 import { MessageKind } from '../../gen/peerster/v1/node.js';
+import { LimitMonitor } from '../../node/limit-monitor.js';
+import { setBlocking } from '../../node/logging/line-writer.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import { DeliveryBoard, type RumorRow } from '../../testbed/report/terminal/board.js';
 import {
@@ -79,6 +81,7 @@ export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_POR
       port: api.port,
       insecure: false,
       network: ['net1', network],
+      limits: new LimitMonitor((_, message) => io.err(`warning: ${message}\n`)),
       page: findWebUiFile(),
     });
     await runDemo({
@@ -290,6 +293,11 @@ function openDisplay(
   clock: () => number,
   frames: TimedFrame[] | undefined,
 ): Display {
+  // A halted terminal must not halt the network. If the terminal closes, writes fail and SIGHUP ends the command.
+  if (process.stdout.isTTY) {
+    setBlocking(process.stdout, false);
+    process.stdout.on('error', () => {});
+  }
   if (isLive(flags, io)) return liveDisplay(board, clock, terminalScreen(process.stdout), title);
   io.out(`${title}\n`);
   const plain = plainDisplay(board, clock, (text) => io.out(text));

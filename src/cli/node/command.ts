@@ -15,7 +15,7 @@ import { describeUnusedSetting, findUnusedSettings } from '../../core/protocol/s
 import { createEventLogger, loggedEventKinds } from '../../node/logging/event-logger.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../../node/logging/line-formatter.js';
-import { LineWriter } from '../../node/logging/line-writer.js';
+import type { LineWriter } from '../../node/logging/line-writer.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
 import { Logger } from '../../node/logging/logger.js';
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
@@ -26,6 +26,7 @@ import type { AttachableServer } from '../../testbed/engines/attached/node/attac
 import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
+import { Daemon } from '../daemon.js';
 import { commandWithGoFlags, type FlagValues } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
@@ -51,12 +52,10 @@ export const nodeCommand = commandWithGoFlags({
 
 async function run(values: FlagValues, io: Io): Promise<number> {
   const options = parseNodeArguments(values);
-  const stop = io.stopSignal();
-  const logWriter = new LineWriter(io.errFd);
-  const logger = new Logger({ ...options, name: options.name ?? options.defaultName, to: logWriter });
-  const lineWriter = new LineWriter(io.outFd, (reason) =>
-    logger.log('warn', `dropping lines written to standard output: ${reason}`),
-  );
+  const logOptions = { ...options, name: options.name ?? options.defaultName };
+  const daemon = new Daemon(io, (...entry) => formatLogLine(logOptions, ...entry), options.level !== 'error');
+  const { stop, out: lineWriter, err: logWriter, limits } = daemon;
+  const logger = new Logger({ ...logOptions, to: logWriter });
   if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
   let stopRequestedAt = performance.now();
   try {
@@ -65,7 +64,11 @@ async function run(values: FlagValues, io: Io): Promise<number> {
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
     const attachable = attached && new attached.AttachableNode(options.strategy);
-    await new NodeRunner(options, outputs, stop, () => (stopRequestedAt = performance.now()), attachable).run();
+    const onEnd = (isClosing: boolean): void => {
+      stopRequestedAt = performance.now();
+      if (isClosing && attachable === undefined) daemon.beginShutdown();
+    };
+    await new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable).run();
     return 0;
   } catch (error) {
     if (options.format !== 'json') throw error;
@@ -73,18 +76,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
     return error instanceof UsageError ? 2 : 1;
   } finally {
     await logger.flush();
-    for (const writer of [lineWriter, logWriter])
-      writer.close(stopRequestedAt + DRAIN_TIMEOUT_MS - performance.now(), STALLED_TIMEOUT_MS);
+    daemon.close(stopRequestedAt);
   }
 }
-
-/**
- * Maximum time to wait at shutdown for a slow reader to consume the node's output. The process must exit within 300 ms
- * of SIGTERM.
- */
-const DRAIN_TIMEOUT_MS = 200;
-/** Maximum time to wait at shutdown for a reader that consumes no output at all. */
-const STALLED_TIMEOUT_MS = 80;
 
 /**
  * Runs a node and its servers until a stop signal or a Shutdown call.
@@ -99,13 +93,13 @@ class NodeRunner {
 
   /**
    * @param options Updated with the name and ports of the first instance, so that later instances reuse them.
-   * @param onEnd Called just before each instance closes.
+   * @param onEnd Called just before each instance closes. `isClosing` is true after a Shutdown call or a disk failure.
    */
   constructor(
     private options: NodeArguments,
     private readonly outputs: Outputs,
     private readonly stop: AbortSignal,
-    private readonly onEnd: () => void,
+    private readonly onEnd: (isClosing: boolean) => void,
     private readonly attachable: AttachableNode | undefined,
   ) {
     this.stopped = whenAborted(stop);
@@ -163,7 +157,7 @@ class NodeRunner {
       shouldExit = this.stop.aborted || node.closing.aborted;
       failed.throwIfAborted(); // A node cannot disseminate rumors after its custom strategy has failed.
     } finally {
-      this.onEnd();
+      this.onEnd(node.closing.aborted);
       node.close();
       outputs.lineWriter.flush();
       // With -allow-attach, an attached run keeps a watch stream open, so closing the server here would block. In that
@@ -203,6 +197,7 @@ class NodeRunner {
     const { logger } = this.outputs;
     const options: ServeNodeOptions = {
       ...this.options.ui,
+      limits: node.limits,
       calls,
       onNotice: (advice) => logger.log('warn', advice),
       version: VERSION,

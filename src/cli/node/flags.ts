@@ -5,8 +5,9 @@ import { createHash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
-import { type BindOptions, parseOrigins } from '../../api/server/bind.js';
+import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
@@ -93,6 +94,13 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       placeholder: 'PORT',
       description:
         'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
+    },
+    {
+      name: 'max-connections',
+      placeholder: 'NUMBER',
+      defaultValue: String(LIMITS.apiConnections),
+      description:
+        'maximum number of connections to UIPort and GUIPort with a call in progress, such as a watch; further callers receive RESOURCE_EXHAUSTED',
     },
     {
       name: 'public-url',
@@ -361,6 +369,7 @@ function parseUi(values: FlagValues): NodeArguments['ui'] {
   return {
     host: values.get('UIAddr') as string,
     port: parseInteger('-UIPort', values.get('UIPort') as string, 0, 65_535),
+    maxConnections: parseInteger('-max-connections', values.get('max-connections') as string, 1, MAX_CONNECTION_LIMIT),
     insecure: values.isEnabled('insecure'),
     tls: toAbsolute(values.get('tls')),
     tokenFile: toAbsolute(values.get('token-file')),

@@ -93,7 +93,7 @@ export class ProgressLine {
 
   show(text: string): void {
     this.shownAt = performance.now();
-    if (this.io.isInteractive) this.io.err(`\r\u001B[K${text}`);
+    if (this.io.isInteractive) (this.io.progress ?? this.io.err).call(this.io, `\r\u001B[K${text}`);
   }
 
   clear(): void {

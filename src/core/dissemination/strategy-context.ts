@@ -180,6 +180,7 @@ export class StrategyMessages {
     if (waiting === undefined || waiting.askedAt < this.parts.context.now - GREETING_TIMEOUT_MS)
       this.greet(to, content);
     else if (waiting.contents.length < LIMITS.pendingStrategyMessages) waiting.contents.push(content);
+    else this.parts.context.outbox.onLimit?.('pendingStrategyMessages');
     return true;
   }
 

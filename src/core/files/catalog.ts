@@ -1,7 +1,7 @@
 // The catalog of a node's files. The catalog records which chunks of each file are stored, and is used to answer
 // searches. The chunks themselves are in the host's block store (see file-host.ts).
 
-import { PeersterError } from '../protocol/errors.js';
+import { limitError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { MAX_METAFILE_CHUNKS } from './blocks.js';
 
@@ -98,8 +98,9 @@ export class FileCatalog {
   /** Adds a file, replacing any file with the same name. Throws TOO_MANY_FILES if the catalog is full. */
   put(file: LocalFile): LocalFile {
     if (!this.byName.has(file.name) && this.byName.size >= LIMITS.sharedFiles)
-      throw new PeersterError(
+      throw limitError(
         'TOO_MANY_FILES',
+        'sharedFiles',
         `too many files (limit: ${LIMITS.sharedFiles} per node); start another node to share more`,
       );
     this.byName.set(file.name, file);

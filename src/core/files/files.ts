@@ -7,7 +7,7 @@
 import { bytesEqual, fromHex, HASH_BYTES, toHex } from '../hashing/hash.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
-import { PeersterError } from '../protocol/errors.js';
+import { limitError, PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type DataBlock, type DataReply, type DataRequest, dataReply } from '../protocol/packet.js';
@@ -164,8 +164,9 @@ export class FileSharing implements Timer {
 
   private checkStart(download: Download): void {
     if (this.downloads.size >= LIMITS.concurrentDownloads)
-      throw new PeersterError(
+      throw limitError(
         'TOO_MANY_FILES',
+        'concurrentDownloads',
         `too many concurrent downloads (limit: ${LIMITS.concurrentDownloads}); wait for a download to finish`,
       );
     const { metahash, name } = download.spec;
@@ -229,8 +230,11 @@ class DataRequestHandler {
     if (hashValue.length !== HASH_BYTES) return 'bad-hash';
     const key = toHex(hashValue);
     if (this.host.lengthOf(key) < 0) return 'not-found';
-    if (this.reads.count >= LIMITS.pendingBlockReads || !this.rateLimiter.tryAcquire(from, this.context.now))
+    if (this.reads.count >= LIMITS.pendingBlockReads) {
+      this.context.outbox.onLimit?.('pendingBlockReads');
       return 'busy';
+    }
+    if (!this.rateLimiter.tryAcquire(from, this.context.now)) return 'busy';
     const data = this.reads.read(key, {
       // The callback captures only the origin and the hash, because the whole request may be large.
       onRead: (bytes) => void (bytes !== undefined && this.reply(origin, [{ hashValue, data: bytes }])),

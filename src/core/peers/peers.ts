@@ -12,7 +12,7 @@
 //   settings exempt it.
 
 import type { Context, Peer, PeerList } from '../protocol/context.js';
-import { PeersterError } from '../protocol/errors.js';
+import { limitError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, type Dialect, type Packet, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
@@ -255,8 +255,9 @@ export class Peers extends PeerTable {
     const at = this.indexOf(peer);
     if (at < 0 || at >= this.configured) {
       if (this.configured >= LIMITS.configuredPeers)
-        throw new PeersterError(
+        throw limitError(
           'TOO_MANY_PEERS',
+          'configuredPeers',
           `too many configured peers (limit: ${LIMITS.configuredPeers}); remove a peer first`,
         );
       this.markValidated(peer);
@@ -361,6 +362,7 @@ export class Peers extends PeerTable {
     const isFull = this.list.length - this.configured >= LIMITS.discoveredPeers;
     const dropped = isFull ? this.evictLongestSilent(peer) : undefined;
     if (!isFull) this.insertWithState(this.list.length, peer, []);
+    else outbox.onLimit?.('discoveredPeers');
     if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
       this.limiter ??= new AmplificationLimiter(this.context, this.settings);
       this.limiter.add(peer);

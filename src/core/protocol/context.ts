@@ -2,6 +2,7 @@
 // without I/O: the host supplies the time and the randomness, and collects packets and events from the `Outbox`.
 
 import type { DropReason, EventKind, NodeEvent } from './events.js';
+import type { LimitName } from './limits.js';
 import type { Packet, UnicastPacket } from './packet.js';
 import type { Peer } from './peer.js';
 import type { Random } from './random.js';
@@ -19,6 +20,8 @@ export interface Outbox {
    */
   wants(kind: EventKind): boolean;
   emit(event: NodeEvent): void;
+  /** Reports that the node dropped or evicted data because of a limit. Absent if the host does not monitor limits. */
+  onLimit?(name: LimitName): void;
 }
 
 /** An `Outbox` that enforces the amplification limit on packets to unvalidated peers. */

@@ -1,5 +1,7 @@
 // `PeersterError` and its error codes, which the core, the node, the API and the testbed share.
 
+import { LIMITS, type LimitName } from './limits.js';
+
 /** Machine-readable error codes. The API maps each code to a gRPC status. */
 export type ErrorCode =
   | 'INVALID_TEXT'
@@ -11,6 +13,9 @@ export type ErrorCode =
   | 'UNKNOWN_SEARCH'
   | 'TOO_MANY_SEARCHES'
   | 'TOO_MANY_PEERS'
+  | 'TOO_MANY_CONNECTIONS'
+  | 'TOO_MANY_STREAMS'
+  | 'REQUEST_TOO_LARGE'
   | 'TOO_FEW_PEERS'
   | 'IDS_EXHAUSTED'
   | 'RESUME_TOKEN_EXPIRED'
@@ -48,6 +53,8 @@ export class PeersterError extends Error {
   readonly code: ErrorCode;
   /** Machine-readable error details, for example the oldest offset that is still in the log. */
   readonly metadata: Readonly<Record<string, string>>;
+  /** The limit that the operation exceeded, if any. The API server logs and counts the failure under this name. */
+  declare readonly limitName?: LimitName;
 
   constructor(code: ErrorCode, message: string, metadata: Readonly<Record<string, string>> = {}) {
     super(message);
@@ -55,6 +62,16 @@ export class PeersterError extends Error {
     this.code = code;
     this.metadata = metadata;
   }
+}
+
+/** Creates the error for an operation that exceeds a limit. The metadata key `limit` contains the limit's value. */
+export function limitError(
+  code: ErrorCode,
+  limitName: LimitName,
+  message: string,
+  limit: number = LIMITS[limitName],
+): PeersterError {
+  return Object.assign(new PeersterError(code, message, { limit: String(limit) }), { limitName });
 }
 
 export function invalidRequest(message: string): PeersterError {

@@ -1,6 +1,7 @@
 /**
- * Fixed limits on a node's memory use and response sizes, which hold regardless of what peers and clients send. Unlike
- * settings, limits are not configurable. `memoryLimits` lowers some limits for processes with little memory.
+ * Limits on a node's memory use and response sizes, which hold regardless of what peers and clients send. Only
+ * `apiConnections` is configurable. `memoryLimits` lowers some limits for processes with little memory. `LimitMonitor`
+ * logs and counts the limits that a process reaches.
  */
 export const LIMITS = {
   // scripts/docs/settings.mjs copies the comment on each limit to docs/reference/settings.md.
@@ -185,10 +186,33 @@ export const LIMITS = {
   queuedEvents: 1_024,
   /** Approximate maximum size of the events that are queued for a slow WatchEvents client, in bytes. */
   queuedEventBytes: 1_048_576,
-  /** Maximum number of open API connections. Many systems limit a process to 1,024 file descriptors. */
+  /**
+   * Default maximum number of API connections with a call in progress, which `-max-connections` overrides. Many systems
+   * limit a process to 1,024 file descriptors.
+   */
   apiConnections: 256,
-  /** Maximum number of concurrent calls on one API connection. Clients queue further calls. */
-  callsPerConnection: 4_096,
+  /**
+   * Number of API connections that may be open in addition to `apiConnections`, so that the server can still send an
+   * error to further callers.
+   */
+  spareConnections: 256,
+  /** Maximum number of connections to the metrics port with a request in progress. As many again may be idle. */
+  metricsConnections: 32,
+  /** Maximum number of concurrent streaming calls, such as watches, on one gRPC connection. */
+  streamsPerConnection: 4_096,
+  /**
+   * Maximum number of concurrent calls on one gRPC connection. The limit is higher than `streamsPerConnection`, so that
+   * open watches cannot block other calls.
+   */
+  callsPerConnection: 4_352,
+  /** Maximum size of an API request message, in bytes. Files are streamed and can be larger. */
+  requestBytes: 4_194_304,
+  /** Maximum number of datagrams that wait for the operating system to send them. */
+  pendingSends: 16_384,
+  /** Maximum size of the datagrams that wait for the operating system to send them, in bytes. */
+  pendingSendBytes: 33_554_432,
+  /** Maximum size of the lines that wait for a slow reader of standard output or standard error, in bytes. */
+  queuedOutputBytes: 67_108_864,
   /**
    * Maximum size of a shared file, in bytes. The hash tree and the chunk maps in search results are designed for this
    * size.
@@ -223,6 +247,8 @@ export const LIMITS = {
    */
   logBytes: 268_435_456,
 } as const;
+
+export type LimitName = keyof typeof LIMITS;
 
 /** Combined size of an IPv4 header and a UDP header, in bytes. */
 export const IP_UDP_HEADER_BYTES = 28;

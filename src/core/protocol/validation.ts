@@ -1,6 +1,6 @@
 // Stateless validation of received packets and of the messages that clients send.
 
-import { PeersterError } from './errors.js';
+import { limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
 import type { Packet, RangeFingerprint } from './packet.js';
@@ -61,12 +61,10 @@ export function validateMessageText(text: string): void {
     );
   const bytes = utf8Length(text);
   if (bytes > LIMITS.messageBytes) {
-    throw new PeersterError(
+    throw limitError(
       'TEXT_TOO_LONG',
+      'messageBytes',
       `message text is too long: ${bytes} bytes (limit: ${LIMITS.messageBytes})`,
-      {
-        limit: String(LIMITS.messageBytes),
-      },
     );
   }
 }

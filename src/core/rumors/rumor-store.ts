@@ -13,9 +13,9 @@
 import { appendItem, EMPTY } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
-import { PeersterError } from '../protocol/errors.js';
+import { limitError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
-import { LIMITS } from '../protocol/limits.js';
+import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import { type Rumor, rumor, type Status, want } from '../protocol/packet.js';
 import {
@@ -142,8 +142,9 @@ export class RumorStore {
   issue(text: string, signer?: { sign(rumor: Rumor): Rumor }): { rumor: Rumor; position: number } {
     const own = this.find(this.context.name) ?? this.admit(this.context.name, undefined, true);
     if (own.nextId > LIMITS.maxRumorId)
-      throw new PeersterError(
+      throw limitError(
         'IDS_EXHAUSTED',
+        'maxRumorId',
         `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`,
       );
     const plain = rumor(own.name, own.nextId, text);
@@ -198,7 +199,9 @@ export class RumorStore {
     );
     if ((isTrusted ? this.origins.length : this.countByDiscoveredPeers) < free) return true;
     this.countByIntroducer ??= countByPeer(this.origins);
-    return (this.countByIntroducer.get(from) ?? 0) < free;
+    if ((this.countByIntroducer.get(from) ?? 0) < free) return true;
+    this.context.outbox.onLimit?.(isTrusted ? 'origins' : 'discoveredPeerOrigins');
+    return false;
   }
 
   private admit(name: string, from: Peer | undefined, isTrusted: boolean): Origin {
@@ -330,9 +333,13 @@ export class RumorStore {
 
   private bufferRumor(rumor: Rumor, nextId: number, from: Peer): ReceiveResult {
     if (this.spreadsOutOfOrder) return this.bufferEarly(rumor, from);
-    if (rumor.id - nextId > LIMITS.reorderWindow) return 'out-of-window';
+    if (rumor.id - nextId > LIMITS.reorderWindow) {
+      this.context.outbox.onLimit?.('reorderWindow');
+      return 'out-of-window';
+    }
     this.reorderBuffer ??= new ReorderBuffer(this.limits.bufferedRumorBytes);
-    this.reorderBuffer.put(rumor, from, this.context.now);
+    const exceeded = this.reorderBuffer.put(rumor, from, this.context.now);
+    if (exceeded !== undefined) this.context.outbox.onLimit?.(exceeded);
     return 'buffered';
   }
 
@@ -352,7 +359,10 @@ export class RumorStore {
     const bytes = earlyBytes(rumor);
     // Limit each origin to the amount of space that is still free. Forged rumors from one origin can then fill at most
     // half of the buffer.
-    if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) return 'out-of-window';
+    if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) {
+      this.context.outbox.onLimit?.('bufferedRumorBytes');
+      return 'out-of-window';
+    }
     origin.earlyBytes += bytes;
     this.earlyBytes += bytes;
     this.reorderBuffer.put(rumor, from, this.context.now);
@@ -478,15 +488,20 @@ export class ReorderBuffer {
     return this.rumors.get(keyOf(origin, id))?.rumor;
   }
 
-  put(rumor: Rumor, from: Peer, now: number): void {
+  /** Adds a rumor. If older rumors had to be evicted, returns the limit that required the eviction. */
+  put(rumor: Rumor, from: Peer, now: number): LimitName | undefined {
     const key = keyOf(rumor.origin, rumor.id);
     const known = this.rumors.get(key);
     if (known !== undefined && isSame(known.rumor, rumor)) return void (known.at = now);
     this.remove(key); // Remove any different rumor with this ID, because the origin has reused the ID.
     this.rumors.set(key, { rumor, from, at: now });
     this.bytes += sizeOf(rumor);
-    while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity)
+    let exceeded: LimitName | undefined;
+    while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity) {
+      exceeded = this.bytes > this.byteCapacity ? 'bufferedRumorBytes' : 'bufferedRumors';
       this.remove(this.rumors.keys().next().value as string);
+    }
+    return exceeded;
   }
 
   /** Removes and returns the rumor with this ID. Returns undefined if the rumor is not buffered or has expired. */

@@ -10,7 +10,7 @@ import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
-import { LIMITS } from '../protocol/limits.js';
+import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { type SearchRequest, type SearchResult, searchReply, searchRequest, searchResult } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -39,8 +39,9 @@ export class SearchRequestHandler {
   receive(request: SearchRequest, from: Peer): DropReason | undefined {
     const { name, now } = this.context;
     if (request.origin === name) return 'duplicate';
+    if (keywordBytes(request) > LIMITS.searchKeywordBytes) return this.refuse('searchKeywordBytes');
     // Apply the rate limit before recording the request, so that a copy from a less busy neighbor is still accepted.
-    if (keywordBytes(request) > LIMITS.searchKeywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
+    if (!this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
     this.flood.send(
       limitBudget(request, this.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
@@ -49,15 +50,21 @@ export class SearchRequestHandler {
     return this.reply(request, from);
   }
 
+  private refuse(limit: LimitName): DropReason {
+    this.context.outbox.onLimit?.(limit);
+    return 'busy';
+  }
+
   private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
     const { hopLimit, maxSearchReplyBytes } = this.settings;
     // The amplification limit may cap the reply size. Use only half of the allowance for results, because the reply
     // also contains the names of both nodes.
     const bytes = Math.min(maxSearchReplyBytes, this.peers.sendBudgetFor(from) / 2);
+    if (keywords.length > LIMITS.searchKeywords) this.context.outbox.onLimit?.('searchKeywords');
     let count = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
       count += results.length + trees.length;
-      if (count > LIMITS.searchMatches) return 'busy';
+      if (count > LIMITS.searchMatches) return this.refuse('searchMatches');
       const hopOrReason = this.router.send(searchReply(this.context.name, origin, hopLimit, results, trees));
       if (typeof hopOrReason === 'string') return hopOrReason;
     }

@@ -7,9 +7,9 @@
 
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import type { Context } from '../protocol/context.js';
-import { PeersterError } from '../protocol/errors.js';
+import { limitError, PeersterError } from '../protocol/errors.js';
 import type { DropReason, Match, SearchEndReason } from '../protocol/events.js';
-import { LIMITS } from '../protocol/limits.js';
+import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
@@ -122,7 +122,9 @@ export class SearchManager implements Timer {
     this.matchIndex.put(match);
     let isNew = false;
     for (const search of this.searchesFor(match)) {
-      if (!this.ensureMatchCapacity() || !search.add(match)) continue;
+      const exceeded = this.ensureMatchCapacity() ? search.exceededLimit : 'searchResultChunks';
+      if (exceeded !== undefined) this.context.outbox.onLimit?.(exceeded);
+      if (exceeded !== undefined || !search.add(match)) continue;
       isNew = true;
       changed.add(search);
     }
@@ -168,8 +170,9 @@ export class SearchManager implements Timer {
 
   private ensureCapacity(): void {
     if (this.searches.length >= LIMITS.searches && !this.evictOldest())
-      throw new PeersterError(
+      throw limitError(
         'TOO_MANY_SEARCHES',
+        'searches',
         `too many concurrent searches (limit: ${LIMITS.searches}); wait for a search to finish, or cancel one`,
       );
   }
@@ -196,8 +199,9 @@ function checkQuery(keywords: readonly string[], budget: number): void {
   if (keywords.length === 0)
     throw new PeersterError('INVALID_REQUEST', 'a search requires at least one keyword; use "*" to match every file');
   if (keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0) > LIMITS.searchKeywordBytes)
-    throw new PeersterError(
+    throw limitError(
       'INVALID_REQUEST',
+      'searchKeywordBytes',
       `the keywords exceed ${LIMITS.searchKeywordBytes} bytes in total; use fewer keywords`,
     );
   if (!Number.isSafeInteger(budget) || budget < 0)
@@ -247,15 +251,17 @@ export class Search {
     return this.fullMatchCounter.count;
   }
 
-  /**
-   * Adds a match. Returns false if the match is identical to the previous one for the same file and node, or if the
-   * search cannot store more matches.
-   */
+  /** The limit that prevents the search from storing more matches, if any. */
+  get exceededLimit(): LimitName | undefined {
+    if (this.matches.length >= LIMITS.searchMatches) return 'searchMatches';
+    return this.weight >= LIMITS.searchResultChunks ? 'searchResultChunks' : undefined;
+  }
+
+  /** Adds a match. Returns false if the match is identical to the previous one for the same file and node. */
   add(match: Match): boolean {
     const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;
     const known = this.newest.get(key);
     if (known !== undefined && hasSameChunks(known, match)) return false;
-    if (this.matches.length >= LIMITS.searchMatches || this.weight >= LIMITS.searchResultChunks) return false;
     this.weight += weightOf(match);
     this.newest.set(key, match);
     this.matches.push(match);

@@ -12,6 +12,7 @@ import type { Want } from '../../core/protocol/packet.js';
 import type { MessageLog } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
 import type { PacketCounters } from '../../wire/packet-counters.js';
+import type { LimitMonitor } from '../limit-monitor.js';
 import type { SyncMode } from '../storage/log/log-disk.js';
 
 /** The identity and addresses of a running node. */
@@ -38,7 +39,7 @@ export interface NodeView {
 
 /** Read-only access to a node. External nodes support only this subset of `NodeControl`. */
 export interface ReadonlyNodeControl
-  extends Pick<NodeControl, 'info' | 'clock' | 'storage' | 'onChange' | 'onEvent' | 'wallTime' | 'closing'> {
+  extends Pick<NodeControl, 'info' | 'clock' | 'storage' | 'limits' | 'onChange' | 'onEvent' | 'wallTime' | 'closing'> {
   query<T>(read: (node: NodeView) => T): T;
 }
 
@@ -105,6 +106,8 @@ export interface NodeControl {
    * the peers, callers must await `saved` before they report success.
    */
   readonly storage?: StorageControl | undefined;
+  /** Logs and counts the limits that the node reaches. Undefined for an emulated node. */
+  readonly limits?: LimitMonitor | undefined;
   /** Number of datagrams that the socket failed to send. */
   readonly sendErrorCount: number;
   /**

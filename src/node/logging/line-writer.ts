@@ -1,7 +1,8 @@
 // Buffered output for standard output and standard error. A slow or absent reader must not stall the node, so output
-// for a full pipe is queued up to a limit and then dropped.
+// for a full pipe or a halted terminal is queued up to a limit and then dropped.
 
 import { fstatSync, writeSync } from 'node:fs';
+import { LIMITS } from '../../core/protocol/limits.js';
 
 /**
  * Writes lines to a file descriptor in order, batching the lines of one event-loop iteration. Writes are synchronous
@@ -16,22 +17,23 @@ export class LineWriter {
   private scheduled = false;
   private retrying = false;
   private isBroken = false;
-  private hasReportedLoss = false;
-  /** Number of bytes dropped because the reader was too slow, the pipe was closed or the disk was full. */
-  droppedBytes = 0;
+  /** The standard stream of the file descriptor, if writing to the file descriptor could block. */
+  private readonly stream: NodeJS.WriteStream | undefined;
+  /** Number of lines dropped because the reader was too slow, the pipe was closed or the disk was full. */
+  droppedLines = 0;
 
-  /**
-   * @param onLoss Called with the reason the first time that output is dropped. Not called if the reader closed the
-   *   pipe.
-   */
+  /** @param onLoss Called whenever lines are dropped. Not called if the reader closed the pipe or the terminal. */
   constructor(
     private readonly fd: number,
-    private readonly onLoss: (reason: string) => void = () => {},
+    private readonly onLoss: (lines: number, reason: string) => void = () => {},
   ) {
-    // A blocking write would stall the whole node, including its signal handlers. Accessing `process.stdout` or
-    // `process.stderr` makes Node.js switch the underlying pipe to non-blocking mode.
-    const stream = fd === 1 ? () => process.stdout : fd === 2 ? () => process.stderr : undefined;
-    if (stream !== undefined && isPipe(fd)) stream().on('error', () => {});
+    if ((fd === 1 || fd === 2) && canBlock(fd))
+      this.stream = (fd === 1 ? process.stdout : process.stderr).on('error', () => {});
+  }
+
+  /** Number of lines that are waiting for the reader. */
+  get queuedLines(): number {
+    return this.queue.reduce((sum, bytes) => sum + countLines(bytes), 0);
   }
 
   /** Buffers complete lines, which are written by the end of the current event-loop iteration. */
@@ -47,6 +49,8 @@ export class LineWriter {
     this.scheduled = false;
     if (this.buffer !== '') this.enqueue(Buffer.from(this.buffer));
     this.buffer = '';
+    // Set the mode every time, because starting a child process that inherits the stream makes it blocking again.
+    if (this.stream !== undefined && this.queue.length > 0) setBlocking(this.stream, false);
     while (this.queue.length > 0) if (!this.writeOne()) return;
   };
 
@@ -86,11 +90,8 @@ export class LineWriter {
   }
 
   private enqueue(bytes: Buffer): void {
-    if (this.queuedBytes + bytes.length > MAX_QUEUED_BYTES) {
-      this.droppedBytes += bytes.length;
-      this.reportLoss('the reader is not keeping up');
-      return;
-    }
+    if (this.queuedBytes + bytes.length > LIMITS.queuedOutputBytes)
+      return this.drop(countLines(bytes), 'the reader is not keeping up');
     this.queue.push(bytes);
     this.queuedBytes += bytes.length;
   }
@@ -114,21 +115,36 @@ export class LineWriter {
       this.retrySoon();
       return false;
     }
-    // EPIPE is permanent because the reader is gone. Other errors, such as a full disk, may be temporary, so only the
-    // queued output is dropped.
-    this.isBroken = code === 'EPIPE';
-    if (!this.isBroken) this.reportLoss(code === 'ENOSPC' ? 'the disk is full' : String(code));
-    this.droppedBytes += this.queuedBytes;
+    // EPIPE is permanent because the reader is gone, and so is EIO from a terminal that has been closed. Other errors,
+    // such as a full disk, may be temporary, so only the queued output is dropped.
+    this.isBroken = code === 'EPIPE' || (code === 'EIO' && this.stream?.isTTY === true);
+    const lines = this.queuedLines;
     this.queue = [];
     this.queuedBytes = 0;
+    this.drop(lines, code === 'ENOSPC' ? 'the disk is full' : String(code));
     return false;
   }
 
-  private reportLoss(reason: string): void {
-    if (this.hasReportedLoss) return;
-    this.hasReportedLoss = true;
-    this.onLoss(reason);
+  private drop(lines: number, reason: string): void {
+    this.droppedLines += lines;
+    if (!this.isBroken) this.onLoss(lines, reason);
   }
+}
+
+/**
+ * Sets whether writes to a standard stream block. Node.js writes to terminals synchronously, so Ctrl-S or a stalled
+ * SSH connection would stop the whole process, including its signal handlers. There is no public API for the mode.
+ * Node.js reopens a terminal for each stream if it can, so the change does not affect the shell.
+ */
+export function setBlocking(stream: NodeJS.WriteStream, isBlocking: boolean): void {
+  if (process.platform === 'win32') return;
+  (stream as { _handle?: { setBlocking?(isBlocking: boolean): void } })._handle?.setBlocking?.(isBlocking);
+}
+
+function countLines(bytes: Buffer): number {
+  let count = 0;
+  for (let at = bytes.indexOf(10); at >= 0; at = bytes.indexOf(10, at + 1)) count++;
+  return count;
 }
 
 /**
@@ -136,18 +152,14 @@ export class LineWriter {
  * more than writing.
  */
 const FLUSH_THRESHOLD_CHARS = 65_536;
-/**
- * Maximum amount of output to queue for a stalled reader. Further output is dropped and counted, so that the node
- * neither blocks nor runs out of memory.
- */
-const MAX_QUEUED_BYTES = 64 * 1_048_576;
 /** Delay between attempts to write to a full pipe. */
 const RETRY_DELAY_MS = 5;
 
-function isPipe(fd: number): boolean {
+/** Reports whether a file descriptor may be a pipe, a socket or a terminal. */
+function canBlock(fd: number): boolean {
   try {
     const stat = fstatSync(fd);
-    return stat.isFIFO() || stat.isSocket();
+    return stat.isFIFO() || stat.isSocket() || stat.isCharacterDevice();
   } catch {
     return false;
   }

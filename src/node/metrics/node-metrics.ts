@@ -1,10 +1,13 @@
 // The Prometheus metrics of a node and its process.
+
 import { collectDefaultMetrics } from 'prom-client';
 import { DROP_REASONS } from '../../core/protocol/events.js';
+import type { LimitName } from '../../core/protocol/limits.js';
 import type { LogEntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
+import { LIMIT_EFFECTS, type LimitMonitor } from '../limit-monitor.js';
 import type { MetricRegistry, Sample } from './metric-registry.js';
 
 /**
@@ -17,6 +20,20 @@ export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): v
   addMessages(metrics, control);
   addPeerMetrics(metrics, control);
   addLog(metrics, control);
+  addLimitMetrics(metrics, control.limits);
+}
+
+/** Registers the counter of reached limits. Every series starts at zero, so that `rate()` sees the first increase. */
+export function addLimitMetrics(metrics: MetricRegistry, limits: LimitMonitor | undefined): void {
+  const names = Object.keys(LIMIT_EFFECTS) as LimitName[];
+  metrics.counter(
+    {
+      name: 'peerster_limit_reached_total',
+      help: 'Total number of calls, connections, packets, messages or lines that were refused, dropped or evicted, by limit.',
+      labelNames: ['limit'],
+    },
+    () => names.map((limit) => ({ labels: { limit }, value: limits?.countOf(limit) ?? 0 })),
+  );
 }
 
 function addIdentity(metrics: MetricRegistry, control: NodeControl): void {

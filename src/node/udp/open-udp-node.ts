@@ -19,6 +19,7 @@ import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { validateName } from '../../core/protocol/node-name.js';
 import { type Settings, settings, validateStrategySettings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
+import { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
 import { processMemory } from '../process-memory.js';
@@ -97,6 +98,8 @@ export interface UdpNodeOptions {
   readonly memoryLimitBytes?: number | undefined;
   /** Called with human-readable warnings and informational messages. */
   readonly onDiagnostic?: DiagnosticReporter | undefined;
+  /** Monitor for the limits that the node reaches. By default, the node reports them to `onDiagnostic`. */
+  readonly limits?: LimitMonitor | undefined;
   /** Wraps each of the node's sockets, for example to inject faults into the traffic. */
   readonly wrapSocket?: ((socket: UdpSocket) => DatagramTransport) | undefined;
 }
@@ -141,6 +144,7 @@ function checkOptions(options: UdpNodeOptions) {
     wrapSocket: options.wrapSocket,
     advertised: advertise === undefined ? undefined : parseAddress(advertise, 'bind'),
     report: onDiagnostic ?? (() => {}),
+    limits: options.limits ?? new LimitMonitor(onDiagnostic ?? (() => {})),
     directories: resolveDirectories(directories ?? {}),
     signing: signing ?? {},
   };

@@ -17,6 +17,7 @@ import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
@@ -24,6 +25,7 @@ import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
 import type { DiskWithSyncHook, FileControl, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
+import type { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
 import type { Volume } from '../storage/blobs/volume.js';
@@ -67,9 +69,9 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private backlog: DatagramBacklog | undefined;
   /** Steps to run when the paused node resumes. */
   private readonly deferredSteps: ((node: Node) => void)[] = [];
-  private hasReportedFullLog = false;
   private hasReportedWithheld = false;
-  private readonly oldestAtStart: number;
+  /** Position of the oldest log entry when evictions were last recorded. */
+  private oldestRecorded: number;
 
   constructor(private readonly parts: UdpNodeParts) {
     super();
@@ -86,7 +88,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.endpoint = this.makeEndpoint();
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
     if (parts.volume !== undefined) void this.node.files;
-    this.oldestAtStart = this.endpoint.node.log.oldest;
+    this.oldestRecorded = this.endpoint.node.log.oldest;
     this.hostnames = this.makeHostnameResolver();
     parts.storage?.attach(this.makeStorageHost());
     this.path = this.listen();
@@ -95,6 +97,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
   get logDisk(): DiskWithSyncHook | undefined {
     return this.parts.logDisk;
+  }
+
+  get limits(): LimitMonitor {
+    return this.parts.limits;
   }
 
   get files(): FileControl {
@@ -201,6 +207,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     const { socket, parts } = this;
     const path = parts.wrapSocket?.(socket) ?? socket;
     socket.onSendError = (host, port) => this.hostnames.suspect(this.book.intern(host, port));
+    socket.onLimit = (name) => this.limits.record(name);
     path.receive((bytes, host, port) => this.onDatagram(bytes, host, port));
     return path;
   }
@@ -217,23 +224,18 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.endpoint.flush();
     this.storage?.flush();
     this.notifyListeners();
-    if (!this.hasReportedFullLog) this.reportFullLog();
+    this.recordEvictions();
     if (!this.hasReportedWithheld) this.reportWithheld();
   }
 
-  /** Warns once when the log starts to evict its oldest messages. */
-  private reportFullLog(): void {
+  /** Records the messages that the log has evicted since the last flush. */
+  private recordEvictions(): void {
     const { log } = this.endpoint.node;
-    if (log.oldest === this.oldestAtStart) return;
-    this.hasReportedFullLog = true;
+    if (log.oldest <= this.oldestRecorded) return;
     const messages = log.end - log.oldest;
-    this.parts.report(
-      'warn',
-      `the log is full (${messages} messages); the oldest messages will be discarded from now on`,
-      {
-        messages,
-      },
-    );
+    const limit = messages >= memoryLimits(this.parts.memory).logEntries ? 'logEntries' : 'logBytes';
+    this.limits.record(limit, log.oldest - this.oldestRecorded, { messages });
+    this.oldestRecorded = log.oldest;
   }
 
   /** Warns once when the node withholds an origin's rumors from a peer. */
@@ -298,6 +300,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       host: {
         send: (datagram, to) => this.path.send(datagram, to as UdpPeer),
         wakeAt: (deadline) => this.flushScheduler.wakeAt(deadline),
+        onLimit: (name) => this.limits.record(name),
       },
       isSelf: (peer) => (peer as UdpPeer).isSelf,
       connections: { ...connections, open: (address) => this.intern(connections.open(address)) },
@@ -342,6 +345,7 @@ interface UdpNodeParts {
   readonly book: AddressBook;
   readonly connections: Connections;
   readonly report: DiagnosticReporter;
+  readonly limits: LimitMonitor;
   readonly directories: Directories;
   /** The block volume of the data directory, if any. The node takes ownership of the volume. */
   readonly volume: Volume | undefined;

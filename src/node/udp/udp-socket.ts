@@ -4,6 +4,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { readProcFile } from '../proc-file.js';
 import { type Address, canonicalHost, isLoopback } from './addresses/address.js';
@@ -18,6 +19,8 @@ export class UdpSocket {
   sendErrorCount = 0;
   /** Called with the destination of each send that the operating system rejects. */
   onSendError: ((host: string, port: number) => void) | undefined;
+  /** Called for each datagram that is dropped because too many sends are pending. */
+  onLimit: ((name: LimitName) => void) | undefined;
   private closed = false;
   private pendingSends = 0;
   private pendingBytes = 0;
@@ -63,7 +66,8 @@ export class UdpSocket {
   /** Sends a datagram. The caller must not modify `bytes` afterward, because the send may be queued. */
   send(bytes: Uint8Array, to: UdpPeer): void {
     if (this.closed) return;
-    if (this.pendingSends >= MAX_PENDING_SENDS || this.pendingBytes >= MAX_PENDING_BYTES) {
+    if (this.pendingSends >= LIMITS.pendingSends || this.pendingBytes >= LIMITS.pendingSendBytes) {
+      this.onLimit?.(this.pendingSends >= LIMITS.pendingSends ? 'pendingSends' : 'pendingSendBytes');
       this.sendErrorCount++;
       return;
     }
@@ -126,9 +130,6 @@ export class UdpSocket {
  * grant less.
  */
 export const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
-/** Maximum number of sends that can await completion. Further datagrams are dropped to bound memory use. */
-const MAX_PENDING_SENDS = 16_384;
-const MAX_PENDING_BYTES = 32 * 1024 * 1024;
 /** Minimum interval between warnings about failed sends. */
 const REPORT_INTERVAL_MS = 10_000;
 

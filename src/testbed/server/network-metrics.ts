@@ -3,8 +3,9 @@
 import { CallMetrics } from '../../api/metrics/call-metrics.js';
 import { type MetricsAddress, type MetricsServer, serveMetrics } from '../../api/metrics/metrics-server.js';
 import type { CallObserver } from '../../api/rpc-method.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.js';
-import { addProcessMetrics } from '../../node/metrics/node-metrics.js';
+import { addLimitMetrics, addProcessMetrics } from '../../node/metrics/node-metrics.js';
 import { countNodesAndLinks } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
@@ -132,14 +133,21 @@ export interface NetworkMetricsServer extends MetricsServer {
 export async function serveNetworkMetrics(
   address: MetricsAddress,
   shutdownSignal: AbortSignal,
+  limits: LimitMonitor | undefined,
 ): Promise<NetworkMetricsServer> {
   const metrics = new MetricRegistry();
   const networks = new NetworkMetrics(metrics);
   addProcessMetrics(metrics);
+  addLimitMetrics(metrics, limits);
   const calls = new CallMetrics(metrics);
-  const server = await serveMetrics(address, metrics, {
-    livenessProblem: () => Promise.resolve(undefined), // Responding at all proves that the event loop is running.
-    readinessProblem: () => (shutdownSignal.aborted ? 'the server is shutting down' : undefined),
-  });
+  const server = await serveMetrics(
+    address,
+    metrics,
+    {
+      livenessProblem: () => Promise.resolve(undefined), // Responding at all proves that the event loop is running.
+      readinessProblem: () => (shutdownSignal.aborted ? 'the server is shutting down' : undefined),
+    },
+    limits,
+  );
   return { ...server, calls, onNetwork: networks.add };
 }

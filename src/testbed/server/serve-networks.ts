@@ -13,6 +13,7 @@ import { type GrpcServer, type ListeningServer, listen } from '../../api/server/
 import { createReflectionMethods } from '../../api/server/reflection.js';
 import type { InternalErrorHandler } from '../../api/status.js';
 import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { HostedNetwork } from './hosted-network.js';
@@ -27,6 +28,8 @@ import type { ProgramPolicy } from './program-messages.js';
 interface ServeNetworksOptions extends BindOptions {
   /** Callback for unexpected exceptions in handlers. The client receives the status INTERNAL. */
   readonly onInternalError?: InternalErrorHandler;
+  /** Monitor that logs and counts the limits that the server reaches. */
+  readonly limits?: LimitMonitor;
   /** Policy for external programs and custom strategies. */
   readonly programs?: ProgramPolicy;
   /** Directory in which `local` and `processes` networks are persisted. If unset, all networks end with the server. */
@@ -67,7 +70,7 @@ export const NETWORK_PORT_LABELS: PortLabels = {
 export async function serveNetworks(options: ServeNetworksOptions): Promise<NetworkServer> {
   const shutdown = new AbortController();
   setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
-  const metrics = await serveMetrics(options.metrics, shutdown.signal);
+  const metrics = await serveMetrics(options, shutdown.signal);
   const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
   const { network, dataDirectory } = options;
   let unlock = (): void => {};
@@ -102,12 +105,12 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
 
 /** Starts the metrics server if an address is given. The Prometheus library is loaded only in that case. */
 async function serveMetrics(
-  address: MetricsAddress | undefined,
+  { metrics: address, limits }: ServeNetworksOptions,
   shutdownSignal: AbortSignal,
 ): Promise<NetworkMetricsServer | undefined> {
   if (address === undefined) return undefined;
   const { serveNetworkMetrics } = await import('./network-metrics.js');
-  return serveNetworkMetrics(address, shutdownSignal);
+  return serveNetworkMetrics(address, shutdownSignal, limits);
 }
 
 /** Restores one network. On failure, the network is closed but its directory is preserved. */

@@ -88,7 +88,7 @@ test('the server evicts idle connections at the connection limit, even if their 
   const http = createHttpServer((_, response) => response.end('from HTTP'));
   const grpc = createServer((socket) => socket.resume().end('from gRPC')).listen(0, '127.0.0.1');
   await once(grpc, 'listening');
-  const connections = new ConnectionLimit(2);
+  const connections = new ConnectionLimit({ max: 1, spare: 1 });
   connections.watchHttp(http);
   const shared = new SharedPort({ listeners: [grpc], connections });
   shared.serveHttp(http);
@@ -115,11 +115,11 @@ async function openHttp(url: string): Promise<Socket> {
   return socket;
 }
 
-test('the server rejects a new connection at the connection limit if every connection has an active call', async () => {
+test('the server responds with status 429 at the connection limit if every connection has an active call', async () => {
   const http = createHttpServer(
     (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
   );
-  new ConnectionLimit(2).watchHttp(http);
+  new ConnectionLimit({ max: 2, spare: 1 }).watchHttp(http);
   const port = await new Promise<number>((resolve) =>
     http.listen(0, '127.0.0.1', () => resolve((http.address() as AddressInfo).port)),
   );
@@ -128,7 +128,8 @@ test('the server rejects a new connection at the connection limit if every conne
     return response;
   };
   const [first, second] = [await ask('/stay'), await ask('/stay')];
-  await expect(ask('/end')).rejects.toThrow('socket hang up');
+  const refused = await ask('/end');
+  expect([refused.statusCode, await text(refused)]).toEqual([429, expect.stringContaining('--max-connections')]);
   first.destroy();
   await expect.poll(() => ask('/end').then(text, () => 'refused')).toBe('done');
   expect(second.destroyed).toBe(false);
@@ -139,11 +140,11 @@ test('the server rejects a new connection at the connection limit if every conne
 test("the server can evict a gRPC connection at the connection limit once the connection's last call has ended", async () => {
   const server = createHttp2Server().listen(0, '127.0.0.1');
   await once(server, 'listening');
-  new ConnectionLimit(2).watchGrpc(server);
   server.on('stream', (stream, headers) => {
     stream.respond();
     if (headers[':path'] === '/end') stream.end();
   });
+  new ConnectionLimit({ max: 2, spare: 0 }).watchGrpc(server);
   const open = async (path: string) => {
     const session = connectHttp2(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
     const call = session.request({ ':path': path }).resume();

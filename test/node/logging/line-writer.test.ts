@@ -46,20 +46,20 @@ describe('LineWriter on a file', () => {
     for (const line of lines) writer.write(line);
     writer.close();
     expect(written()).toBe(lines.join(''));
-    expect(writer.droppedBytes).toBe(0);
+    expect(writer.droppedLines).toBe(0);
   });
 
-  test('LineWriter drops and counts lines when the disk is full, and reports the loss only once', () => {
+  test('LineWriter drops and counts lines when the disk is full, and reports each loss', () => {
     const full = openSync('/dev/full', 'w');
     const reasons: string[] = [];
-    const writer = new LineWriter(full, (reason) => reasons.push(reason));
+    const writer = new LineWriter(full, (lines, reason) => reasons.push(`${lines}: ${reason}`));
     writer.write('lost\n');
     writer.close();
-    writer.write('lost too\n');
+    writer.write('lost\ntoo\n');
     writer.close();
     closeSync(full);
-    expect(writer.droppedBytes).toBe(14);
-    expect(reasons).toEqual(['the disk is full']);
+    expect(writer.droppedLines).toBe(3);
+    expect(reasons).toEqual(['1: the disk is full', '2: the disk is full']);
   });
 });
 
@@ -77,7 +77,7 @@ describe('LineWriter on standard output', () => {
       for (let i = 0; i < ${COUNT}; i++) writer.write('line ' + i + ' ' + 'x'.repeat(40) + '\\n');
       writer.flush();
       process.stderr.write('written\\n');
-      process.stdin.on('data', () => { writer.close(); process.stderr.write('dropped ' + writer.droppedBytes + '\\n', () => process.exit(7)); });
+      process.stdin.on('data', () => { writer.close(); process.stderr.write('dropped ' + writer.droppedLines + '\\n', () => process.exit(7)); });
     `;
     return spawn(process.execPath, ['--import', loader(), '--input-type=module', '-e', code]);
   }
@@ -87,6 +87,7 @@ describe('LineWriter on standard output', () => {
     const hooks = `
       import { readFileSync } from 'node:fs';
       import { transformSync } from '${new URL('../../../node_modules/esbuild/lib/main.js', import.meta.url).href}';
+      export const resolve = (path, context, next) => next(path.startsWith('.') ? path.replace(/js$/, 'ts') : path, context);
       export const load = (url, context, next) => url.endsWith('.ts')
         ? { format: 'module', shortCircuit: true, source: transformSync(readFileSync(new URL(url)), { loader: 'ts' }).code }
         : next(url, context);`;
@@ -146,7 +147,7 @@ describe('LineWriter on a pipe', () => {
     const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
     writer.close(60_000, 50);
-    expect([taken(), writer.droppedBytes]).toEqual([LINES, 0]);
+    expect([taken(), writer.droppedLines]).toEqual([LINES, 0]);
   });
 
   test('LineWriter.close gives up if the reader never reads', () => {
@@ -163,6 +164,6 @@ describe('LineWriter on a pipe', () => {
     writer.write(LINES);
     writer.write('reader is gone\n');
     writer.close();
-    expect(writer.droppedBytes).toBe(LINES.length);
+    expect(writer.droppedLines).toBe(10_000);
   });
 });

@@ -7,7 +7,7 @@ import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { SharedFile } from '../../../core/files/files.js';
 import { HashTree, HashTreeBuilder } from '../../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
-import { PeersterError } from '../../../core/protocol/errors.js';
+import { limitError, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { BlockStore } from './block-store.js';
 import { sha256 } from './sha256.js';
@@ -136,8 +136,9 @@ export async function storeAndIndexStream(
 function checkSize(name: string, size: number): void {
   if (size === 0) throw new PeersterError('INVALID_FILE', `cannot share ${name}: the file is empty`);
   if (size > LIMITS.fileBytes)
-    throw new PeersterError(
+    throw limitError(
       'INVALID_FILE',
+      'fileBytes',
       `cannot share ${name}: the file exceeds the limit of ${LIMITS.fileBytes} bytes`,
     );
 }

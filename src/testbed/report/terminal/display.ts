@@ -95,6 +95,8 @@ export function plainDisplay({ names }: DeliveryBoard, clock: () => number, out:
 interface Terminal {
   readonly columns?: number;
   readonly rows?: number;
+  /** Number of bytes that the terminal has not accepted yet. */
+  readonly writableLength?: number;
   write(text: string): unknown;
 }
 
@@ -108,6 +110,7 @@ export function terminalScreen(terminal: Terminal): Screen {
   return {
     size,
     show: (frame) => {
+      if ((terminal.writableLength ?? 0) > 0) return; // Skip frames while the terminal is halted or slow.
       const { columns, rows } = size();
       // Resizing reflows the terminal's contents, so clear the screen and redraw everything.
       const clear = shownSize === `${columns}x${rows}` ? '' : '\u001b[2J';

@@ -14,6 +14,10 @@ to many methods and are not repeated:
   valid credentials.
 - PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope. Metadata: `requiredScope`,
   `scope`.
+- RESOURCE_EXHAUSTED (TOO_MANY_CONNECTIONS): Too many other connections have a call in progress. The server's
+  `--max-connections` flag raises the limit. Metadata: `limit`.
+- RESOURCE_EXHAUSTED (TOO_MANY_STREAMS): The connection already has 4,096 streaming calls.
+- RESOURCE_EXHAUSTED (REQUEST_TOO_LARGE): The request exceeds 4 MiB. Only JSON calls include the reason.
 - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
 - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
   program.

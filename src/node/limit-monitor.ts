@@ -1,0 +1,107 @@
+// Makes limits visible. Every component of a process reports the limits that it reaches to one `LimitMonitor`, which
+// counts them for the metric `peerster_limit_reached_total` and logs them without flooding the log.
+
+import { PeersterError } from '../core/protocol/errors.js';
+import type { LimitName } from '../core/protocol/limits.js';
+import type { DiagnosticReporter } from './logging/logger.js';
+
+/**
+ * The consequence of reaching each limit, for the log and for docs/reference/settings.md. The limits that are missing
+ * here only set the size of a batch or a cache, or restrict what the node sends on behalf of another node.
+ */
+export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
+  datagramBytes: 'dropped a datagram that is too large',
+  messageBytes: 'refused a message that is too long (TEXT_TOO_LONG)',
+  origins: 'ignoring messages from new origins because the node tracks too many',
+  discoveredPeerOrigins: 'ignoring new origins from a discovered peer; if you trust the peer, add it with -peers',
+  bufferedRumors: 'evicted an out-of-order rumor, which a peer will send again',
+  bufferedRumorBytes: 'dropped an out-of-order rumor, which a peer will send again',
+  strategyMessageBytes: 'dropped a strategy message that is too large',
+  pendingStrategyMessages: 'dropped a strategy message for a peer that has not announced its strategy yet',
+  reorderWindow: 'dropped a rumor that is too far ahead, which a peer will send again',
+  configuredPeers: 'refused to add a peer (TOO_MANY_PEERS)',
+  discoveredPeers: 'evicted the discovered peer that was silent the longest',
+  maxRumorId: 'refused a message because the node has run out of rumor IDs (IDS_EXHAUSTED)',
+  searches: 'refused a search (TOO_MANY_SEARCHES)',
+  searchMatches: 'omitted search results; use more specific keywords',
+  searchKeywords: 'ignored some keywords of a search request',
+  searchKeywordBytes: 'refused a search whose keywords are too long (INVALID_REQUEST)',
+  searchResultChunks: 'omitted search results; use more specific keywords',
+  requestIdLength: 'refused a request ID that is too long (INVALID_REQUEST)',
+  queuedEvents: 'dropped events for a slow WatchEvents client, which receives the number of missed events',
+  queuedEventBytes: 'dropped events for a slow WatchEvents client, which receives the number of missed events',
+  apiConnections:
+    'refused a call because too many connections are in use (TOO_MANY_CONNECTIONS); raise --max-connections',
+  spareConnections: 'closed the API connection that was idle the longest; a client may be leaking connections',
+  metricsConnections: 'closed or refused a connection to the metrics port',
+  streamsPerConnection: 'refused a streaming call because its connection has too many (TOO_MANY_STREAMS)',
+  callsPerConnection: 'a connection has too many calls in progress, so the client queues further calls',
+  requestBytes: 'refused a request that is too large (RESOURCE_EXHAUSTED)',
+  pendingSends: 'dropped an outgoing datagram because the network interface is not keeping up',
+  pendingSendBytes: 'dropped an outgoing datagram because the network interface is not keeping up',
+  queuedOutputBytes: 'dropped lines of output',
+  fileBytes: 'refused to share a file that is too large (INVALID_FILE)',
+  sharedFiles: 'refused to share another file (TOO_MANY_FILES)',
+  concurrentDownloads: 'refused a download (TOO_MANY_FILES)',
+  pendingBlockReads: 'dropped a request for a file block because the disk is not keeping up',
+  logEntries: 'the log is full, so the oldest messages are discarded from now on',
+  logBytes: 'the log is full, so the oldest messages are discarded from now on',
+};
+
+/** Limits that a healthy node can reach continuously. Only the first occurrence is logged. */
+const LOGGED_ONCE: ReadonlySet<LimitName> = new Set([
+  'logEntries',
+  'logBytes',
+  'reorderWindow',
+  'bufferedRumors',
+  'bufferedRumorBytes',
+]);
+
+/** Minimum interval between log lines about the same limit. */
+const LOG_INTERVAL_MS = 60_000;
+
+type Fields = Readonly<Record<string, string | number>>;
+
+/**
+ * Counts how often each limit is reached. The first occurrence is logged immediately. Further occurrences are
+ * summarized in one line per minute.
+ */
+export class LimitMonitor {
+  private readonly counts = new Map<LimitName, number>();
+  /** Limits that were logged too recently to be logged again. */
+  private readonly muted = new Set<LimitName>();
+
+  constructor(private readonly report: DiagnosticReporter) {}
+
+  countOf(name: LimitName): number {
+    return this.counts.get(name) ?? 0;
+  }
+
+  /**
+   * Records that a limit was reached.
+   *
+   * @param count Number of items that were refused, dropped or evicted.
+   * @param fields Additional fields for the log line.
+   */
+  record(name: LimitName, count = 1, fields?: Fields): void {
+    this.counts.set(name, this.countOf(name) + count);
+    if (!this.muted.has(name)) this.log(name, fields);
+  }
+
+  /** Records the limit that caused an error from `limitError`. Ignores all other errors. */
+  recordError(error: unknown): void {
+    if (error instanceof PeersterError && error.limitName !== undefined)
+      this.record(error.limitName, 1, { max: Number(error.metadata['limit']) });
+  }
+
+  private log(name: LimitName, fields: Fields | undefined): void {
+    const total = this.countOf(name);
+    this.muted.add(name);
+    this.report('warn', `limit reached: ${LIMIT_EFFECTS[name] ?? name}`, { limit: name, ...fields, total });
+    if (LOGGED_ONCE.has(name)) return;
+    setTimeout(() => {
+      this.muted.delete(name);
+      if (this.countOf(name) > total) this.log(name, fields);
+    }, LOG_INTERVAL_MS).unref();
+  }
+}
