@@ -191,6 +191,11 @@ A graph file can be GraphML, GML, an edge list (\`ann bob\` or \`ann,bob\`) or a
 In an edge list, a header line such as \`source,target,delay_ms,bandwidth_mbps\` declares per-link properties. A delay set under \`links\` is added to the
 per-link delay. All links are bidirectional, even if the graph is directed.
 
+A latency matrix is read only if you state what its numbers mean: \`{ file: rtt.txt, matrix: { values: roundTrip, unit: ms } }\`.
+\`values\` is \`oneWay\` or \`roundTrip\`, and \`unit\` is \`us\`, \`ms\` or \`s\`. The matrix must be square. Node names can be in the first row, the
+first column or both, and default to \`n1\`, \`n2\` and so on. Each measured pair becomes a link whose delay is the mean of the two directions. A
+pair is not measured if its cells are empty, \`NaN\`, \`NA\`, zero or negative. The diagonal is ignored.
+
 ${table([...of('topology')])}
 ${section('Programs', '`programs` runs external programs as nodes, either as processes with sockets or as [stdio nodes](stdio-protocol.md) in virtual time. Nodes that match no entry run Peerster. Later entries take precedence. See [external-nodes.md](../guides/external-nodes.md) for the command placeholders and an example.', of('programs'))}${section('Links', '`links` defines the faults that are active from the start of the run. The effects of several faults are combined. Use a list to apply different faults to different links.', of('links'))}${section('Link selectors', '`on` accepts `all`, node names (which select the links of those nodes), or a map with one of these keys:', selection, false)}${section('Storage', '`storage: true` gives each node a disk for its log. The disk survives crashes and is discarded at the end of the run. A node that restarts with `memory: lost` recovers its state from the disk. To inject disk faults into emulated nodes, use a map with these keys:', of('storage'))}${section('Workload', '`workload` defines which nodes publish messages, and how often. Each entry must have exactly one of `once`, `every`, `poisson` and `burst`.', of('workload'))}${section('Timeline', '`timeline` schedules faults and actions. Each entry has a time and one action. `for`, `on` and `id` apply only to faults, and `memory` applies only to `restart`.', of('timeline'), false)}
 Keys of \`publish\`:

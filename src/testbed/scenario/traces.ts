@@ -55,6 +55,11 @@ function parseTraceRows(
     earliest.at < MIN_UNIX_TIME_MS
   )
     throw lineError(earliest.line, `time ${earliest.at} looks like a Unix timestamp in seconds; ${advice}`);
+  if (earliest !== undefined && unit === undefined && earliest.at >= MIN_UNIX_TIME_MS * 1_000)
+    throw lineError(
+      earliest.line,
+      `time ${earliest.at} looks like a Unix timestamp in microseconds; add the header line "${['time_us', ...columns].join(' ')}"`,
+    );
   if (timed.length > 0 && !DURATION_UNITS.factors.has(unit ?? ''))
     addNote(`times (${timed[0]?.at} to ${timed.at(-1)?.at}) are interpreted as milliseconds; ${advice}`);
   return sinceStart(timed, addNote, clock);

@@ -84,7 +84,6 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
     );
   checkColons(rows);
   if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw unsupportedGraphError('YAML');
-  checkMatrix(first, others);
   checkContacts(rows);
   if (isTgf(text)) throw unsupportedGraphError('TGF');
   checkLgl(text, rows, addNote);
@@ -119,24 +118,82 @@ function checkColons(rows: readonly TextRow[]): void {
     );
 }
 
+/** Reports whether a field is one of the usual markers for a value that was not measured. */
+export function isMissingValue(text: string): boolean {
+  return /^(?:|-+|\?|\*|nan|n\/?a|null|none|-?inf(?:inity)?)$/i.test(text);
+}
+
+/** Reports whether a field could be a value of a matrix, as opposed to a node name. */
+export function isMatrixCell(text: string): boolean {
+  return isNumber(text) || isMissingValue(text) || /^\d+(?:[.,]\d+)? ?(?:[mu]?s)?$/.test(text);
+}
+
+const LATENCY_MATRIX_ADVICE =
+  'for a latency matrix, add a key such as "matrix: { values: roundTrip, unit: ms }" next to "file"; for an edge list, add a header line that starts with "source target"';
+
 /**
- * Throws INVALID_REQUEST if the rows look like an adjacency matrix: a square table of numbers with matching row and
- * column names or with a zero diagonal.
+ * Throws INVALID_REQUEST if the rows look like a latency matrix or an adjacency matrix, with or without row and column
+ * names. The rows must not have an edge list header.
  */
-function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
-  // The top-left cell of a matrix may be missing. R does not write it, and trimming whitespace removes it from
-  // tab-separated files.
-  const isCornerMissing = first.fields.length === others.length;
-  const lines = [isCornerMissing ? ['', ...first.fields] : first.fields, ...others.map(({ fields }) => fields)];
-  if (lines.length < 3 || lines.some((cells) => cells.length !== lines.length)) return;
-  const [[corner, ...names] = [], ...named] = lines;
-  const isCell = (text: string): boolean => text === '' || isNumber(text);
-  const hasNames =
-    !isNumber(corner) && named.every(([name, ...cells], at) => name === names[at] && cells.every(isCell));
-  if (!hasNames && !lines.every((cells, at) => Number(cells[at]) === 0 && cells.every(isNumber))) return;
+export function checkMatrix(rows: readonly TextRow[]): void {
+  const [first] = rows;
+  if (first === undefined) return;
+  const all = rows.map(({ fields }) => fields);
+  const [corner = '', ...names] = first.fields;
+  // A matrix can be preceded by its column names or by its size.
+  const hasColumnNames = names.length > 0 && (corner === '' || !names.some(isMatrixCell));
+  const lines = hasColumnNames || (names.length === 0 && Number(corner) === all.length - 1) ? all.slice(1) : all;
+  const hasRowNames = (hasColumnNames && corner === '') || lines.every(([name = '']) => !isMatrixCell(name));
+  if (!isMatrix(hasRowNames ? lines.map((cells) => cells.slice(1)) : lines, hasRowNames, hasColumnNames)) return;
   const separator = JSON.stringify(first.separator === ' ' ? '\\s+' : first.separator);
-  const table = `pandas.read_csv("FILE", sep=${separator}, ${hasNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
-  throw unsupportedGraphError('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
+  const table = `pandas.read_csv("FILE", sep=${separator}, ${hasRowNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
+  const { message } = unsupportedGraphError('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
+  throw invalidRequest(`the file looks like a matrix; ${LATENCY_MATRIX_ADVICE}; otherwise, ${message}`);
+}
+
+/** Reports whether the cells, without any names, have the shape of a matrix instead of an edge or adjacency list. */
+function isMatrix(cells: readonly (readonly string[])[], hasRowNames: boolean, hasColumnNames: boolean): boolean {
+  const size = cells.length;
+  if (size < 2 || !cells.every((row) => row.every(isMatrixCell))) return false;
+  const isSquare = cells.every((row) => row.length === size);
+  if (hasRowNames && hasColumnNames) return isSquare || size > 2;
+  if (size < 3) return false;
+  // In an adjacency list of numbered nodes, each node starts one line and is not its own neighbor.
+  const heads = new Set(cells.map(([head]) => head));
+  const isList = cells.every((row) => new Set(row).size === row.length && row.every((cell) => heads.has(cell)));
+  if (!hasRowNames && heads.size === size && isList) return false;
+  // Three lines of three numbers are also a common edge list, so the diagonal must contain the lowest values.
+  const hasLowDiagonal = cells.every(
+    (row, at) => !row.some((cell) => Number(cell) > 0 && Number(cell) < Number(row[at])),
+  );
+  if (isSquare) return size > 3 || hasRowNames || hasLowDiagonal;
+  const width = cells[0]?.length ?? 0;
+  const isLower = width <= 1 && cells.every((row, at) => row.length === width + at);
+  const isUpper = width === size && cells.every((row, at) => row.length === size - at);
+  if (isLower || isUpper) return isLower || size > 3 || heads.size === 1;
+  // Edge lists without a header have up to four columns, such as a weight and a time.
+  return cells.every((row) => row.length > 4);
+}
+
+/**
+ * Throws INVALID_REQUEST if the endpoints of a link look like measurements, or if one numbered node is written in two
+ * ways, such as 1 and 1.0. The rows must not have an edge list header.
+ */
+export function checkEndpoints(rows: readonly TextRow[]): void {
+  const spellings = new Map<number, string>();
+  for (const { line, text, fields } of rows) {
+    if (/^[^\s,;"]+ +[^\s,;"]+ +\d+,\d+$/.test(text))
+      throw lineError(line, `"${text}" seems to have a decimal comma; use a decimal point (1.5), or quote the names`);
+    for (const name of fields.slice(0, 2).filter(isNumber)) {
+      const value = Number(name);
+      if (!Number.isInteger(value) && name.includes('.'))
+        throw lineError(line, `"${name}" looks like a measurement instead of a node name; ${LATENCY_MATRIX_ADVICE}`);
+      const other = spellings.get(value) ?? name;
+      if (other !== name && `${other}${name}`.includes('.'))
+        throw lineError(line, `"${name}" and "${other}" would be different nodes; write each node in only one way`);
+      spellings.set(value, name);
+    }
+  }
 }
 
 /**

@@ -155,7 +155,7 @@ describe('parseGraph with an edge list', () => {
 
   test.each([
     ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if the file is in LGL format')]],
-    ['# a\n2 0.5\n# b\n3 1', [expect.stringContaining('if the file is in LGL format')]],
+    ['# 1\n2 5\n# b\n3 1', [expect.stringContaining('if the file is in LGL format')]],
     ['# north\n1 2\n# south\n2 4', []],
     ['# links\na,1\nb,1', []],
   ])('parseGraph accepts a commented edge list that merely resembles the LGL format: %j', (text, notes) => {
@@ -204,6 +204,7 @@ describe('parseGraph with an edge list', () => {
     ['*Vertices 2\n1 "a"\n2 "b"', 'unsupported file format: Pajek'],
     ['*Vertices 3\n*Edgeslist\n1 2 3', /unsupported file format: Pajek.* edge list$/],
     ['# hub\na\nb', 'unsupported file format: LGL'],
+    ['# a\n2 0.5\n# b\n3 1', 'line 2: "0.5" looks like a measurement'],
     ['# a\nb 0.5\nc 2', 'unsupported file format: LGL'],
     ['% a comment\n*Vertices 2\n*Edges\n1 2', 'unsupported file format: Pajek'],
     ['%%MatrixMarket matrix coordinate\n2 2 1\n1 2', 'unsupported file format: Matrix Market'],

@@ -5,8 +5,10 @@
 
 import { type AddNote, lineError, parseRows, type TextRow, toLowercaseWords } from '../../text-rows.js';
 import {
+  checkEndpoints,
   checkGraphFormat,
   checkLinkRows,
+  checkMatrix,
   FORMAT_DETECTION_LENGTH,
   isNumber,
   isSymmetricAdjacency,
@@ -14,7 +16,7 @@ import {
 } from '../../unsupported-formats.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
-import { countLines, GraphBuilder, type NamedGraph } from './named-graph.js';
+import { countLines, GraphBuilder, isLinkAttribute, type NamedGraph } from './named-graph.js';
 
 /**
  * Parses a graph in GraphML, GML, edge list or adjacency list format.
@@ -53,7 +55,11 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   const rows = withoutArrows(parseRows(withoutBrackets(text)));
   if (rows.length > 0 && rows.every((row) => WITH_COLON.test(row.text)))
     return readAdjacencyList(rows.map(withoutColon), addNote);
+  const hasNamedEnds = rows[0] !== undefined && !findEnds(rows[0]).includes(-1);
+  if (!hasNamedEnds) checkMatrix(rows);
   checkLinkRows(text, rows, addNote);
+  if (hasNamedEnds) checkHeader(rows);
+  else checkEndpoints(rows);
   const leader = rows.find(({ fields }) => fields.length > 1);
   if (leader !== undefined) {
     for (const row of rows) checkSeparator(row, leader);
@@ -180,6 +186,21 @@ function addRow(builder: GraphBuilder, { line, text, fields }: TextRow, { ends, 
   builder.link([a, b], line, new Map(attributes.map(([name, column]) => [name, fields[column] ?? ''])));
 }
 
+/** Returns the indexes of the columns that a header names as the two endpoints, or -1 for a missing column. */
+function findEnds({ fields }: TextRow): readonly [number, number] {
+  const columns = fields.map(toLowercaseWords);
+  return [columns.findIndex((name) => FIRST_END.test(name)), columns.findIndex((name) => SECOND_END.test(name))];
+}
+
+/** Throws INVALID_REQUEST if the header names a column twice or is repeated, as it is in concatenated files. */
+function checkHeader([header, ...others]: readonly TextRow[]): void {
+  const { line, text, fields } = header as TextRow;
+  if (new Set(fields.filter((name) => name !== '')).size < fields.filter((name) => name !== '').length)
+    throw lineError(line, `"${text}" names a column twice; give each column its own name`);
+  const repeated = others.find((row) => row.text === text);
+  if (repeated !== undefined) throw lineError(repeated.line, `the header "${text}" is repeated; remove this line`);
+}
+
 /**
  * Parses the header row. Returns undefined if the first row is a link, and throws INVALID_REQUEST if the row could be
  * either.
@@ -188,11 +209,7 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
   const names = new Set(first?.fields.slice(0, 2));
   if (first === undefined || others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name))))
     return undefined;
-  const columns = first.fields.map(toLowercaseWords);
-  const ends = [
-    columns.findIndex((name) => FIRST_END.test(name)),
-    columns.findIndex((name) => SECOND_END.test(name)),
-  ] as const;
+  const ends = findEnds(first);
   if (!ends.includes(-1))
     return {
       ends,
@@ -279,7 +296,13 @@ class GmlReader {
     if (token === '[') this.begin(key.toLowerCase(), line);
     else if (this.open.length === 1) this.builder.isDirected ||= key === 'directed' && token === '1';
     else if (this.open.length === 2)
-      this.item?.attributes.set(key, quoted === undefined ? token : decodeEntities(quoted));
+      this.setAttribute(key, quoted === undefined ? token : decodeEntities(quoted), line);
+  }
+
+  private setAttribute(key: string, value: string, line: number): void {
+    const isUsed = ['id', 'source', 'target'].includes(key) || isLinkAttribute(key);
+    if (isUsed && this.item?.attributes.has(key)) throw lineError(line, `duplicate key "${key}"; keep only one value`);
+    this.item?.attributes.set(key, value);
   }
 
   graph(line: number, addNote: AddNote): NamedGraph {

@@ -16,6 +16,7 @@ import {
 import { EMPTY_SCENARIO, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';
+import { parseLatencyMatrix } from '../../topology/formats/latency-matrix.js';
 import { hasLinkProperties, type LinkWithProperties } from '../../topology/formats/named-graph.js';
 import type { ArrivalProcess, Workload } from '../../workload.js';
 import { schemaForField, schemaForFieldMap } from '../kind-syntax.js';
@@ -189,12 +190,24 @@ const edge: YamlSchema<LinkWithProperties> = withShorthand(
   transform(describedLink, ({ link: ends, ...properties }) => ({ ends, ...properties }) as LinkWithProperties),
 );
 const edges = listOf(edge, 'a list of links, for example [[ann, bob], [bob, eve]]');
+const matrixFormat = record('a latency matrix format', {
+  values: {
+    shape: choice('oneWay', 'roundTrip'),
+    description: 'Whether the matrix contains one-way delays or round-trip times. Round-trip times are halved.',
+    required: true,
+  },
+  unit: { shape: choice('us', 'ms', 's'), description: 'Unit of the values in the matrix.', required: true },
+});
 const topologyFile = record('a graph file reference', {
   file: {
     shape: text,
     description:
       'Path to a graph file, relative to this file. Supported formats are GraphML, GML, and edge or adjacency lists as text or CSV.',
     required: true,
+  },
+  matrix: {
+    shape: matrixFormat,
+    description: 'Reads the file as a latency matrix, for example { values: roundTrip, unit: ms }.',
   },
 });
 
@@ -213,9 +226,11 @@ const topology: YamlSchema<TopologyPart> = {
 };
 
 function readFile(node: Node, context: ParseContext): TopologyPart | undefined {
-  const path = topologyFile.read(node, context)?.file;
-  if (path === undefined) return undefined;
-  const graph = context.include(path, node, parseGraph);
+  const { file, matrix } = topologyFile.read(node, context) ?? {};
+  if (file === undefined) return undefined;
+  const graph = context.include(file, node, (content, addNote) =>
+    matrix === undefined ? parseGraph(content, addNote) : parseLatencyMatrix(content, matrix, addNote),
+  );
   if (graph === undefined) return undefined;
   const { names, links, described } = graph;
   return {

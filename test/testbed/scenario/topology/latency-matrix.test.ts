@@ -1,0 +1,90 @@
+// Tests that latency matrices are read only on request, and that tables of numbers are not misread as edge lists.
+
+import { expect, test } from 'vitest';
+import { parseGraph } from '../../../../src/testbed/scenario/topology/formats/graph-file.js';
+import {
+  type MatrixFormat,
+  parseLatencyMatrix,
+} from '../../../../src/testbed/scenario/topology/formats/latency-matrix.js';
+import { parseChurnTrace } from '../../../../src/testbed/scenario/traces.js';
+
+function read(text: string, format: MatrixFormat = { values: 'oneWay', unit: 'ms' }) {
+  const notes: string[] = [];
+  const { described = [] } = parseLatencyMatrix(text, format, (note) => notes.push(note));
+  return { links: described.map(({ ends, delay }) => `${ends.join('-')} ${delay}`).join(', '), notes };
+}
+
+test('parseLatencyMatrix converts the unit, halves round-trip times and averages the two directions', () => {
+  expect(read('0.01 0.12 0\n0.14 0 0.09\n-1 NaN 0', { values: 'roundTrip', unit: 's' })).toEqual({
+    links: 'n1-n2 65, n2-n3 45',
+    notes: [expect.stringContaining('1 of 3 pairs'), expect.stringContaining('differ for 1 of 2 links')],
+  });
+});
+
+test.each([
+  [',a,b\na,0,5\nb,5,0', 'a-b 5'],
+  ['\ta\tb\na\t0\t5\nb\t5\t0', 'a-b 5'],
+  ['from,a,b\na,,5\nb,,', 'a-b 5'],
+  ['a b\n0 5\n5 0', 'a-b 5'],
+  ['a 0 5\nb 5 0', 'a-b 5'],
+  [',7,9\n7,0,5\n9,5,0', '7-9 5'],
+  ['7 9\n7 0 5\n9 5 0', '7-9 5'],
+  [',5,9\n5,,7\n9,7,', 'n1-n2 5, n1-n3 9, n2-n3 7'],
+])('parseLatencyMatrix finds the node names in %j', (text, links) => {
+  expect(read(text).links).toBe(links);
+});
+
+test.each([
+  ['0\n5 0\n7 9 0', 'line 1: expected 3 values'],
+  [',a,b\nb,5,0\na,0,5', 'line 2: expected the row of "a"'],
+  ['a a\n0 5\n5 0', 'duplicate node name "a"'],
+  ['a b c\n0 5\n5 0', 'must be square'],
+  ['0 5ms\n5ms 0', 'invalid latency "5ms"'],
+  [',1,2\n1,,5\n2,5,', 'could contain node names or latencies'],
+  ['', 'must contain a positive latency'],
+])('parseLatencyMatrix rejects %j', (text, message) => {
+  expect(() => read(text)).toThrow(message);
+});
+
+test.each([
+  '0 0.12 0.31\n0.14 0 0.09\n0.3 0.1 0.01',
+  '1 12 31\n14 0 9\n30 10 2',
+  '1 12 31 20\n14 0 -1 40\n30 NaN 1 25\n20 41 27 0',
+  ',12,31\n14,,9\n30,10,',
+  '- 12ms 31ms\n14ms - 9ms\n30ms 10ms -',
+  '3\n0 12 31\n14 0 9\n30 10 1',
+  'a 0 12 31\nb 14 0 9\nc 30 10 0',
+  'a b c\n0 12 31\n14 0 9\n30 10 0',
+  '0\n12 0\n31 9 0',
+  '12\n31 9\n20 41 27',
+  '0 12 31\n0 9\n0',
+  'a\nb 12\nc 31 9',
+  '0 12 31 20 8\n14 0 9 40 7\n30 10 0 25 6',
+  '0 0.12\n0.14 0',
+])('parseGraph rejects the matrix %j and names the key that reads it', (text) => {
+  expect(() => parseGraph(text)).toThrow('matrix: { values: roundTrip, unit: ms }');
+});
+
+test.each([
+  ['1 2 10\n2 3 20\n3 1 5', 3],
+  ['1 2 3 4\n2 1 3 4\n3 1 2 4\n4 1 2 3', 6],
+  ['source target a b\n1.1 1.2 5 5\n1.2 1.3 5 5\n1.3 1.4 5 5\n1.4 1.1 5 5', 4],
+])('parseGraph accepts the list %j although it is a square of numbers', (text, linkCount) => {
+  expect(parseGraph(text).links).toHaveLength(linkCount);
+});
+
+test.each([
+  ['source,target\na,b\nsource,target\nb,c', 'line 3: the header "source,target" is repeated'],
+  ['source,target,delay,delay\na,b,1,2', 'names a column twice'],
+  ['a b 0,5\nb c 1,5', 'decimal comma'],
+  ['1 2\n2.0 3', '"2.0" and "2" would be different nodes'],
+  ['graph [ node [ id 1 ] node [ id 2 ] edge [ source 1 target 2 delay 5 delay 7 ] ]', 'duplicate key "delay"'],
+])('parseGraph rejects %j instead of misreading it', (text, message) => {
+  expect(() => parseGraph(text)).toThrow(message);
+});
+
+test('parseChurnTrace rejects Unix timestamps in microseconds unless the header names the unit', () => {
+  const lines = '1700000000000000 n1 down\n1700000001000000 n1 up';
+  expect(() => parseChurnTrace(lines)).toThrow('time_us node state');
+  expect(parseChurnTrace(`time_us node state\n${lines}`).map(({ at }) => at)).toEqual([0, 1_000]);
+});
