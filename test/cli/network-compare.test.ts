@@ -47,7 +47,7 @@ describe('peerster network run --compare', () => {
   test('--compare shows the fraction of undelivered messages if a strategy fails to deliver some of them', async () => {
     const mute = file('mute.ts', 'export default () => ({ onRumor() {} });\n');
     const { io } = await run(file('gaps.yaml', `${NETWORK}settings: { antiEntropy: 0 }`), '--compare', `tree,${mute}`);
-    expect(io.stdout).toMatch(/^residue +0% \* +93.8%$/m); // Only the origin, 1 of 16 nodes, has the messages.
+    expect(io.stdout).toMatch(/^residue +0% \* +93.75%$/m); // Only the origin, 1 of 16 nodes, has the messages.
   });
 
   test('--compare reports instant delivery if the links have no delay', async () => {

@@ -12,11 +12,6 @@ export function formatRounded(value: number): string {
   return formatNumber(Math.round(value));
 }
 
-/** Formats an integer with thousands separators (`12,345`) and any other number with two decimal places (`1.50`). */
-export function formatDecimal(value: number): string {
-  return Number.isFinite(value) && !Number.isInteger(value) ? value.toFixed(2) : formatNumber(value);
-}
-
 /** Formats a duration in seconds with a suitable unit, for example `45 s`, `12 min` or `3 h 20 min`. */
 export function formatMinutes(seconds: number): string {
   if (seconds < 99.5) return `${Math.round(seconds)} s`;

@@ -9,7 +9,7 @@ import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../testbed/checker/result.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
-import { findFailedAssertions } from '../../testbed/runner/run-all.js';
+import { findFailedAssertions } from '../../testbed/report/results.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';

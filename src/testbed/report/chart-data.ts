@@ -24,14 +24,17 @@ export function collectChartData(network: ReportSource): ChartData {
   const rumors = recorder.deliveryTable.published;
   const [first] = rumors;
   return {
-    infection: first === undefined ? undefined : buildPropagationTree(first, engine.names),
+    infection: first === undefined ? undefined : buildPropagationTree(first, network),
     map: upNodes.length > MAX_MAP_NODES ? undefined : buildMap(network, upNodes),
     hops: rumors.flatMap((rumor) => [...rumor.hops()].filter((hops) => hops > 0)),
     load: upNodes.map((node) => recorder.load.sentBy(node).packets),
   };
 }
 
-function buildPropagationTree(rumor: RumorRecord, names: readonly string[]): ChartData['infection'] {
+function buildPropagationTree(
+  rumor: RumorRecord,
+  { engine: { names }, recorder }: ReportSource,
+): ChartData['infection'] {
   const replicas = names.flatMap((_, node) => (rumor.isStoredAt(node) ? [node] : []));
   if (replicas.length > MAX_TREE_NODES || !isTree(rumor, replicas)) return undefined;
   const tree = replicas.map((node) => {
@@ -40,7 +43,7 @@ function buildPropagationTree(rumor: RumorRecord, names: readonly string[]): Cha
     return {
       node: name,
       from: from === NO_NODE ? undefined : names[from],
-      at: rumor.acceptedAt(node) - rumor.publishedAt,
+      at: recorder.ageOf(rumor, node),
     };
   });
   return { rumor: `${rumor.origin}:${rumor.id}`, tree };
@@ -71,9 +74,7 @@ function buildMap({ engine, recorder }: ReportSource, upNodes: readonly number[]
   );
   const { published } = recorder.deliveryTable;
   const nodes = upNodes.map((node) => {
-    const ages = published.map((rumor) =>
-      rumor.isStoredAt(node) ? rumor.acceptedAt(node) - rumor.publishedAt : Number.POSITIVE_INFINITY,
-    );
+    const ages = published.map((rumor) => recorder.ageOf(rumor, node));
     const slowest = ages.reduce((max, age) => Math.max(max, age), 0);
     const isReached = ages.length > 0 && slowest < Number.POSITIVE_INFINITY;
     return { name: engine.names[node] as string, reached: isReached ? slowest : undefined };

@@ -2,14 +2,14 @@
 // median across runs, and the lowest median is marked as the best.
 
 import type { CustomMetricSample } from '../recording/custom-metrics.js';
-import { type Distribution, distribution } from '../recording/statistics.js';
+import type { Distribution } from '../recording/statistics.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { ChartData } from './chart-data.js';
-import { formatValue } from './format.js';
 import {
-  getMetric,
+  formatMedian,
+  formatMetric,
   maxDeliveryLatency,
-  noteRunsThatMissedMilestone,
+  metricDistribution,
   type ScenarioRuns,
   type SummaryMetric,
 } from './results.js';
@@ -30,16 +30,15 @@ export interface StrategyRuns extends ScenarioRuns {
 interface ComparisonMetric {
   readonly name: string;
   readonly number: SummaryMetric;
-  readonly unit?: 'ms' | '%';
   /** Theoretical lower bound of the metric: either a constant or the name of the summary metric that contains it. */
   readonly bound?: SummaryMetric | 1;
 }
 
 const COMPARISON_METRICS: readonly ComparisonMetric[] = [
-  { name: 'time to 50%', number: 'timeTo50', unit: 'ms' },
-  { name: 'time to 95%', number: 'timeTo95', unit: 'ms' },
-  { name: 'time to 100%', number: 'timeTo100', unit: 'ms', bound: 'lowerBoundMs' },
-  { name: 'residue', number: 'residue', unit: '%' },
+  { name: 'time to 50%', number: 'timeTo50' },
+  { name: 'time to 95%', number: 'timeTo95' },
+  { name: 'time to 100%', number: 'timeTo100', bound: 'lowerBoundMs' },
+  { name: 'residue', number: 'residue' },
   { name: 'rumors per delivery', number: 'rumorsPerDelivery', bound: 1 },
   { name: 'packets per delivery', number: 'packetsPerDelivery' },
   { name: 'bytes per delivery, with headers', number: 'bytesWithHeadersPerDelivery' },
@@ -70,32 +69,33 @@ export interface ComparisonRow {
 export function compareStrategies(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): readonly ComparisonRow[] {
   const hasResidue = strategies.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
   return COMPARISON_METRICS.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {
-    const numbers = strategies.map(({ runs }) => runs.map(({ report }) => getMetric(report, measure.number)));
-    return { measure, values: markBest(numbers, measure), bound: resolveLowerBound(measure.bound, strategies[0]) };
+    return {
+      measure,
+      values: markBest(strategies, measure.number),
+      bound: resolveLowerBound(measure.bound, strategies[0]),
+    };
   });
 }
 
 /** Summarizes each strategy's values and marks the best. Medians that are equal after formatting count as a tie. */
-function markBest(numbers: readonly (readonly number[])[], measure: ComparisonMetric): readonly ComparedValue[] {
-  const all = numbers.map((each) => distribution(each) as Distribution);
-  const texts = all.map(({ median }) => formatMetric(measure, median));
-  const best = formatMetric(measure, Math.min(...all.map(({ median }) => median)));
+function markBest(strategies: readonly StrategyRuns[], name: SummaryMetric): readonly ComparedValue[] {
+  const all = strategies.map(({ runs }) => metricDistribution(runs, name));
+  const texts = all.map(({ median }) => formatMetric(name, median));
+  const best = formatMetric(
+    name,
+    Math.min(...all.map(({ median }) => median).filter((median) => !Number.isNaN(median))),
+  );
   const isDecided = texts.some((text) => text !== best);
-  return all.map((over, strategy) => ({
-    distribution: over,
-    text: noteRunsThatMissedMilestone(texts[strategy] as string, numbers[strategy] as readonly number[]),
-    isBest: isDecided && texts[strategy] === best,
+  return strategies.map(({ runs }, at) => ({
+    distribution: all[at] as Distribution,
+    text: formatMedian(runs, name),
+    isBest: isDecided && texts[at] === best,
   }));
 }
 
 /** Resolves the lower bound of a metric. The bound does not depend on the strategy, so any strategy's runs will do. */
-export function resolveLowerBound(bound: SummaryMetric | 1 | undefined, { summary }: ScenarioRuns): number | undefined {
-  return typeof bound === 'string' ? summary.metrics[bound]?.median : bound;
-}
-
-export function formatMetric({ unit }: ComparisonMetric, value: number): string {
-  if (unit === '%') return formatValue(100 * value, '%');
-  return formatValue(value, unit === undefined ? '' : ` ${unit}`);
+export function resolveLowerBound(bound: SummaryMetric | 1 | undefined, { runs }: ScenarioRuns): number | undefined {
+  return typeof bound === 'string' ? metricDistribution(runs, bound).median : bound;
 }
 
 /** Returns the highest delivery latency of any strategy, in milliseconds. All coverage curves end at this time. */

@@ -1,13 +1,14 @@
-import { formatNumber } from '../../core/format.js';
+import { formatNumber, formatPercent } from '../../core/format.js';
 
 /**
  * Formats a measured value. Infinity becomes "never", and NaN becomes "unknown".
  *
- * @param unit Suffix of finite values, including any leading space.
+ * @param unit Suffix of finite values, including any leading space. If the unit is `%`, the value is a percentage.
  */
 export function formatValue(value: number, unit = ''): string {
   if (Number.isNaN(value)) return 'unknown';
-  return Number.isFinite(value) ? `${formatNumber(value)}${unit}` : 'never';
+  if (!Number.isFinite(value)) return 'never';
+  return unit === '%' ? formatPercent(value / 100) : `${formatNumber(value)}${unit}`;
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };

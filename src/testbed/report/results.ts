@@ -1,9 +1,13 @@
 // Result types and statistics across runs: the pass rate, the distribution of each metric, coverage curves and traffic
 // per delivery.
 //
+// The terminal, HTML and JSON reports take their figures from this file, so that the reports always agree. A single
+// figure for several runs is their median.
+//
 // The overall outcome is FAIL if any run failed, otherwise INVALID if any run was invalid, and otherwise PASS.
 
 import { formatNumber } from '../../core/format.js';
+import type { MachineReport } from '../checker/machine/machine-monitor.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';
 import { isStrategyTraffic, type Traffic } from '../recording/link-history.js';
@@ -14,6 +18,7 @@ import type { AssertionResult } from '../scenario/assertion.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { CoverageCurve } from './charts/coverage.js';
+import { formatValue } from './format.js';
 
 /** A list of runs, for functions that need only their reports. */
 export type Reports = readonly { readonly report: NetworkReport }[];
@@ -99,7 +104,9 @@ const METRIC_ACCESSORS = {
   nodes: (report: NetworkReport) => report.nodes,
   rumors: (report: NetworkReport) => report.rumors,
   deliveries: (report: NetworkReport) => report.deliveries,
+  timeTo10: (report: NetworkReport) => timeTo(report, 0.1),
   timeTo50: (report: NetworkReport) => timeTo(report, 0.5),
+  timeTo90: (report: NetworkReport) => timeTo(report, 0.9),
   timeTo95: (report: NetworkReport) => timeTo(report, 0.95),
   timeTo99: (report: NetworkReport) => timeTo(report, 0.99),
   timeTo100: (report: NetworkReport) => timeTo(report, 1),
@@ -155,9 +162,7 @@ const CURVE_SAMPLES = 60;
 
 export function summarize(runs: Reports): Summary {
   const names = Object.keys(METRIC_ACCESSORS) as SummaryMetric[];
-  const numbers = Object.fromEntries(
-    names.map((name) => [name, distributionOf(runs.map(({ report }) => getMetric(report, name)))]),
-  );
+  const numbers = Object.fromEntries(names.map((name) => [name, summarizeMetric(runs, name)]));
   return {
     runs: runs.length,
     metrics: numbers as Summary['metrics'],
@@ -166,28 +171,73 @@ export function summarize(runs: Reports): Summary {
   };
 }
 
-/** Returns the mean of a report value across runs. */
-export function meanOf(runs: Reports, number: (report: NetworkReport) => number): number {
-  return mean(runs.map(({ report }) => number(report)));
+/** Returns the median of a report value across runs. */
+export function medianOf(runs: Reports, number: (report: NetworkReport) => number): number {
+  return distributionOf(runs.map(({ report }) => number(report))).median;
+}
+
+/** Returns the distribution of a metric across runs. */
+export function metricDistribution(runs: Reports, name: SummaryMetric): Distribution {
+  return distributionOf(runs.map(({ report }) => getMetric(report, name)));
+}
+
+const UNKNOWN_DISTRIBUTION = { ...(distribution([Number.NaN]) as Distribution), variance: Number.NaN };
+
+/** Returns the distribution of the known values. If all values are unknown (NaN), every statistic is NaN. */
+function distributionOf(values: readonly number[]): Distribution {
+  return distribution(values.filter((value) => !Number.isNaN(value))) ?? UNKNOWN_DISTRIBUTION;
+}
+
+const TIME_METRICS = /^timeTo|Ms$|^(?:completion|lastDelivery|meanDelay)$/;
+
+/** Formats a value of a metric with its unit. */
+export function formatMetric(name: SummaryMetric, value: number): string {
+  if (name === 'residue') return formatValue(100 * value, '%');
+  return formatValue(value, TIME_METRICS.test(name) ? ' ms' : '');
+}
+
+/** Formats the median of a metric, and the number of runs that never reached its milestone, such as full coverage. */
+export function formatMedian(runs: Reports, name: SummaryMetric): string {
+  const { median } = metricDistribution(runs, name);
+  const never = runs.filter(({ report }) => getMetric(report, name) === Number.POSITIVE_INFINITY).length;
+  const note = never > 0 && Number.isFinite(median) ? ` (not reached in ${never} of ${runs.length} runs)` : '';
+  return formatMetric(name, median) + note;
 }
 
 function timeTo({ coverage }: NetworkReport, wanted: number): number | undefined {
   return coverage.find(({ fraction }) => fraction === wanted)?.ms;
 }
 
-function distributionOf(values: readonly number[]): Summary['metrics'][SummaryMetric] {
-  const runs = values.filter(Number.isFinite).length;
-  const of = distribution(values.filter((value) => !Number.isNaN(value)));
-  return of === undefined || runs === 0 ? undefined : { ...of, runs };
+function summarizeMetric(runs: Reports, name: SummaryMetric): Summary['metrics'][SummaryMetric] {
+  const finite = runs.filter(({ report }) => Number.isFinite(getMetric(report, name))).length;
+  return finite === 0 ? undefined : { ...metricDistribution(runs, name), runs: finite };
 }
 
-/**
- * Appends a note to a formatted median if some runs never reached the measured milestone, for example full coverage.
- * The note gives the number of such runs.
- */
-export function noteRunsThatMissedMilestone(median: string, values: readonly number[]): string {
-  const never = values.filter((value) => value === Number.POSITIVE_INFINITY).length;
-  return never === 0 || median === 'never' ? median : `${median} (not reached in ${never} of ${values.length} runs)`;
+/** Returns the number of successful checks of each requirement, summed over the runs. */
+export function totalCheckCounts(runs: readonly CheckedReport[]): ReadonlyMap<string, number> {
+  const totals = new Map<string, number>();
+  for (const { result } of runs)
+    for (const [requirement, times] of Object.entries(result.checkCounts))
+      totals.set(requirement, (totals.get(requirement) ?? 0) + times);
+  return totals;
+}
+
+/** Returns the worst value of each measure of machine load in any run, or undefined if the load was not measured. */
+export function worstMachineLoad(runs: readonly CheckedReport[]) {
+  const machines = runs.flatMap(({ result }) => result.machine ?? []);
+  if (machines[0] === undefined) return undefined;
+  const maxOf = (pick: (machine: MachineReport) => number) => Math.max(...machines.map(pick));
+  return {
+    cores: machines[0].cores,
+    timerLag: Math.round(maxOf(({ timerLag }) => timerLag.max)),
+    slowdown: maxOf(({ slowdown }) => slowdown.p90),
+    cpuStarvation: maxOf(({ cpuStarvation }) => cpuStarvation),
+    // NaN if the operating system does not report the value.
+    cpuPressure: maxOf(({ cpuPressure = Number.NaN }) => cpuPressure),
+    cpuSteal: maxOf(({ cpuSteal = Number.NaN }) => cpuSteal),
+    drops: maxOf(({ drops }) => Object.values(drops.nodes).reduce((sum, each) => sum + each, drops.proxy)),
+    overloadReasons: [...new Set(machines.flatMap(({ overloadReasons }) => overloadReasons))],
+  };
 }
 
 /**
@@ -219,18 +269,20 @@ export function maxDeliveryLatency(runs: Reports): number {
 }
 
 /**
- * Returns the total traffic of all runs divided by their total deliveries, or the undivided traffic if there were no
- * deliveries. There is one entry per packet kind, followed by totals for the strategy's packets, for the other packets,
- * and for all packets.
+ * Returns the median traffic per delivery across runs, or the median traffic if no run had deliveries. There is one
+ * entry per packet kind, followed by totals for the strategy's packets, for the other packets, and for all packets.
  */
 export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly kind: string })[] {
-  const traffic = runs.flatMap(({ report }) => report.traffic);
-  const deliveries = runs.reduce((sum, { report }) => sum + report.deliveries, 0);
-  const kinds = [...new Set(traffic.map(({ kind }) => kind))];
-  const costs = (kind: string, matches: (traffic: Traffic) => boolean) => ({
-    kind,
-    ...costPerDelivery(traffic.filter(matches), deliveries || 1),
-  });
+  const hasDeliveries = runs.some(({ report }) => report.deliveries > 0);
+  const kinds = [...new Set(runs.flatMap(({ report }) => report.traffic.map(({ kind }) => kind)))];
+  const costs = (kind: string, matches: (traffic: Traffic) => boolean) => {
+    const median = (part: keyof Cost) =>
+      medianOf(
+        runs,
+        (report) => costPerDelivery(report.traffic.filter(matches), hasDeliveries ? report.deliveries : 1)[part],
+      );
+    return { kind, packets: median('packets'), bytes: median('bytes'), bytesWithHeaders: median('bytesWithHeaders') };
+  };
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
     costs('strategy total', isStrategyTraffic),
@@ -289,4 +341,25 @@ export function customMetricCurve(
   const over = (part: keyof Distribution) =>
     times.map((time) => mean(curves.flatMap((curve) => curve.findLast(({ ms }) => ms <= time)?.[part] ?? [])));
   return { times, mean: over('mean'), low: over('p10'), high: over('p90'), variance: over('variance') };
+}
+
+type FailedRun = Pick<AssertionResult, 'measured'> & Pick<ScenarioRun, 'seed'>;
+
+/** An assertion that failed in at least one run. */
+interface FailedAssertion {
+  readonly assertion: string;
+  readonly first: FailedRun;
+  readonly failed: readonly FailedRun[];
+}
+
+export function findFailedAssertions(
+  runs: readonly Pick<ScenarioRun, 'seed' | 'assertionResults'>[],
+): readonly FailedAssertion[] {
+  return (runs[0]?.assertionResults ?? []).flatMap(({ assertion }, at) => {
+    const failed = runs.flatMap(({ seed, assertionResults }) => {
+      const { passed = true, measured = '' } = assertionResults[at] ?? {};
+      return passed ? [] : [{ seed, measured }];
+    });
+    return failed[0] === undefined ? [] : [{ assertion, first: failed[0], failed }];
+  });
 }

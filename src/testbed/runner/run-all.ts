@@ -106,24 +106,3 @@ async function runOne(
     await network.close();
   }
 }
-
-/** An assertion that failed in at least one run. */
-interface FailedAssertion {
-  readonly assertion: string;
-  readonly first: FailedRun;
-  readonly failed: readonly FailedRun[];
-}
-
-type FailedRun = Pick<AssertionResult, 'measured'> & Pick<ScenarioRun, 'seed'>;
-
-export function findFailedAssertions(
-  runs: readonly Pick<ScenarioRun, 'seed' | 'assertionResults'>[],
-): readonly FailedAssertion[] {
-  return (runs[0]?.assertionResults ?? []).flatMap(({ assertion }, at) => {
-    const failed = runs.flatMap(({ seed, assertionResults }) => {
-      const { passed = true, measured = '' } = assertionResults[at] ?? {};
-      return passed ? [] : [{ seed, measured }];
-    });
-    return failed[0] === undefined ? [] : [{ assertion, first: failed[0], failed }];
-  });
-}

@@ -118,6 +118,7 @@ test('trafficPerDelivery separates strategy traffic from other traffic and adds 
     trafficPerDelivery(
       deliveries.map((each) => ({ report: { traffic, deliveries: each } as unknown as NetworkReport })),
     ).at(-1)?.packets;
-  expect(costOf(2, 0), 'traffic of a run without deliveries is divided among the other runs').toBe(18);
+  expect(costOf(1, 2, 9), 'the cost of several runs is their median').toBe(9);
+  expect(costOf(2, 0, 0), 'a run without deliveries has an infinite cost').toBe(Number.POSITIVE_INFINITY);
   expect(costOf(0), 'traffic is not divided if there are no deliveries').toBe(18);
 });

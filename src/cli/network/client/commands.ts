@@ -25,7 +25,7 @@ import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
 import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
 import { ErrorWithHint, type Io, UsageError } from '../../io.js';
-import { formatDecimal, printList } from '../../output/format-values.js';
+import { printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
 
@@ -457,14 +457,14 @@ function formatReport(networkReport: api.NetworkReport): string {
     ]),
     ['residue', formatPercent(networkReport.residue), ''],
     ['max hops', formatNumber(networkReport.maxHops), `lower bound ${formatNumber(networkReport.lowerBoundHops)}`],
-    ['rumors per delivery', formatDecimal(networkReport.rumorsPerDelivery), 'lower bound 1'],
-    ['packets per delivery', formatDecimal(networkReport.packetsPerDelivery), ''],
+    ['rumors per delivery', formatNumber(networkReport.rumorsPerDelivery), 'lower bound 1'],
+    ['packets per delivery', formatNumber(networkReport.packetsPerDelivery), ''],
     [
       'bytes per delivery',
-      formatDecimal(networkReport.bytesPerDelivery),
-      `${formatDecimal(networkReport.bytesWithHeadersPerDelivery)} with headers`,
+      formatNumber(networkReport.bytesPerDelivery),
+      `${formatNumber(networkReport.bytesWithHeadersPerDelivery)} with headers`,
     ],
-    ['redundancy', formatDecimal(networkReport.redundancy), ''],
+    ['redundancy', formatNumber(networkReport.redundancy), ''],
     ...networkReport.packets.map(({ kind, packetCount, totalBytes }) => [
       `sent: ${kind}`,
       formatNumber(Number(packetCount)),

@@ -4,13 +4,11 @@
 
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
-import type { MachineReport } from '../../../testbed/checker/machine/machine-monitor.js';
 import { listEvidence, type Violation } from '../../../testbed/checker/result.js';
 import type { NetworkReport } from '../../../testbed/recording/network-report.js';
 import {
   type ComparisonRow,
   compareStrategies,
-  formatMetric,
   getCoverageCurveEndMs,
   resolveLowerBound,
   type StrategyRuns,
@@ -30,25 +28,28 @@ import {
   computeCoverageCurve,
   customMetricTable,
   deliveryOrderNotes,
-  getMetric,
+  findFailedAssertions,
+  formatMedian,
+  formatMetric,
   hasOnlyCustomMetrics,
-  meanOf,
-  noteRunsThatMissedMilestone,
+  medianOf,
+  metricDistribution,
   outcomeOf,
   type PassRate,
   type Reports,
   type ScenarioRun,
   type ScenarioRuns,
   type SummaryMetric,
+  totalCheckCounts,
   trafficPerDelivery,
+  worstMachineLoad,
 } from '../../../testbed/report/results.js';
-import { findFailedAssertions } from '../../../testbed/runner/run-all.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { type Io, writeOutput } from '../../io.js';
-import { formatDecimal, formatRounded, formatSparkline } from '../../output/format-values.js';
+import { formatRounded, formatSparkline } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import type { RunFlags } from '../read-network-file.js';
 
@@ -96,10 +97,6 @@ export function writeStartFailureReports(
   if (html !== undefined) writeOutput(html, startupFailurePage(scenario, reason), io);
 }
 
-type FormatValue = (value: number) => string;
-
-const formatMs: FormatValue = (value) => `${formatNumber(value)} ms`;
-
 /**
  * Formats the results for one strategy as text, with theoretical lower bounds. For several runs, each metric has a
  * median, a mean and percentiles.
@@ -143,62 +140,57 @@ function formatCustomMetrics({ runs }: ScenarioRuns): string[] {
 function formatMetricsTable(strategy: ScenarioRuns): string[] {
   const hasSeveralRuns = strategy.runs.length > 1;
   const headings = hasSeveralRuns ? ['median', 'mean', 'p10', 'p90', 'lower bound'] : ['', 'lower bound'];
-  const lines: readonly [string, SummaryMetric, FormatValue, SummaryMetric | 1 | undefined][] = [
-    ['time to 50%', 'timeTo50', formatMs, undefined],
-    ['time to 99%', 'timeTo99', formatMs, undefined],
-    ['time to 100%', 'timeTo100', formatMs, 'lowerBoundMs'],
-    ['mean delay', 'meanDelay', formatMs, undefined],
-    ['last delivery time', 'lastDelivery', formatMs, undefined],
-    ['max hops', 'maxHops', formatDecimal, 'lowerBoundHops'],
-    ['residue', 'residue', formatPercent, undefined],
-    ['rumors per delivery', 'rumorsPerDelivery', formatDecimal, 1],
-    ['redundancy', 'redundancy', formatDecimal, undefined],
-    ['packets per node', 'packetsPerNode', formatDecimal, undefined],
-    ['max packets per node', 'maxPacketsPerNode', formatDecimal, undefined],
+  const lines: readonly [string, SummaryMetric, SummaryMetric | 1 | undefined][] = [
+    ['time to 50%', 'timeTo50', undefined],
+    ['time to 99%', 'timeTo99', undefined],
+    ['time to 100%', 'timeTo100', 'lowerBoundMs'],
+    ['mean delay', 'meanDelay', undefined],
+    ['last delivery time', 'lastDelivery', undefined],
+    ['max hops', 'maxHops', 'lowerBoundHops'],
+    ['residue', 'residue', undefined],
+    ['rumors per delivery', 'rumorsPerDelivery', 1],
+    ['redundancy', 'redundancy', undefined],
+    ['packets per node', 'packetsPerNode', undefined],
+    ['max packets per node', 'maxPacketsPerNode', undefined],
   ];
   return [
     formatRow('', headings),
-    ...lines.map(([name, quantity, format, bound]) =>
-      formatRow(name, formatCells(strategy, quantity, format, resolveLowerBound(bound, strategy))),
+    ...lines.map(([name, quantity, bound]) =>
+      formatRow(name, formatCells(strategy, quantity, resolveLowerBound(bound, strategy))),
     ),
   ];
 }
 
-function formatCells(
-  { runs, summary }: ScenarioRuns,
-  quantity: SummaryMetric,
-  format: FormatValue,
-  bound: number | undefined,
-): string[] {
-  const over = summary.metrics[quantity];
-  const last = bound === undefined ? '' : format(bound);
-  const none = formatValue(getMetric(runs[0].report, quantity));
-  if (over === undefined) return runs.length > 1 ? [none, '', '', '', last] : [none, last];
-  const [median = '', ...others] = [over.median, over.mean, over.p10, over.p90].map((value) =>
-    Number.isFinite(value) ? format(value) : formatValue(value),
-  );
-  if (runs.length === 1) return [median, last];
-  const values = runs.map(({ report }) => getMetric(report, quantity));
-  return [noteRunsThatMissedMilestone(median, values), ...others, last];
+function formatCells({ runs }: ScenarioRuns, name: SummaryMetric, bound: number | undefined): string[] {
+  const { mean, p10, p90 } = metricDistribution(runs, name);
+  const others = runs.length === 1 ? [] : [mean, p10, p90].map((value) => formatMetric(name, value));
+  return [formatMedian(runs, name), ...others, bound === undefined ? '' : formatMetric(name, bound)];
 }
 
 /**
- * Formats the traffic per delivery across all runs. If there were no deliveries, as in simple mode, the table shows
+ * Formats the median traffic per delivery. If there were no deliveries, as in simple mode, the table shows
  * totals instead.
  */
 function formatTraffic({ runs }: ScenarioRuns): string[] {
   const isDelivered = runs.some(({ report }) => report.deliveries > 0);
   const rows = trafficPerDelivery(runs).map((each) => {
-    const cells = [each.packets, each.bytes, each.bytesWithHeaders].map((value) => value.toFixed(2));
+    const cells = [each.packets, each.bytes, each.bytesWithHeaders].map((value) => formatValue(value));
     return formatRow(each.kind, cells);
   });
-  return [formatRow(isDelivered ? 'per delivery' : 'sent', ['packets', 'bytes', 'with headers']), ...rows];
+  return [
+    formatRow(`${runs.length > 1 ? 'median ' : ''}${isDelivered ? 'per delivery' : 'sent'}`, [
+      'packets',
+      'bytes',
+      'with headers',
+    ]),
+    ...rows,
+  ];
 }
 
 function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {
   return curve.step === 0
     ? explainNoCurve(runs)
-    : `${formatSparkline(curve.mean)}  coverage over the first ${formatMs(curve.step * curve.mean.length)} after publication`;
+    : `${formatSparkline(curve.mean)}  coverage over the first ${formatValue(curve.step * curve.mean.length, ' ms')} after publication`;
 }
 
 /** Formats a note on the accuracy of the measured times if the nodes have separate clocks. */
@@ -282,26 +274,15 @@ function formatPassRate({ passed, failed, invalid, fraction, low, high }: PassRa
 }
 
 function formatCheckCounts(runs: readonly ScenarioRun[]): string[] {
-  const all = new Map<string, number>();
-  for (const { result } of runs)
-    for (const [requirement, times] of Object.entries(result.checkCounts))
-      all.set(requirement, (all.get(requirement) ?? 0) + times);
-  const counts = [...all].map(([requirement, times]) => `${requirement} ${formatNumber(times)}`);
+  const counts = [...totalCheckCounts(runs)].map(([requirement, times]) => `${requirement} ${formatNumber(times)}`);
   return counts.length === 0 ? [] : [`  successful checks per requirement: ${counts.join(', ')}`];
 }
 
 function formatMachineLoad(runs: readonly ScenarioRun[]): string[] {
-  const machines = runs.flatMap(({ result: { machine } }) => (machine === undefined ? [] : [machine]));
-  if (machines.length === 0) return [];
-  const maxOf = (pick: (machine: MachineReport) => number) => Math.max(...machines.map(pick));
-  const late = Math.round(maxOf(({ timerLag: { max: maxLag } }) => maxLag));
-  const slow = maxOf(({ slowdown: { p90 } }) => p90).toFixed(1);
-  const starved = formatPercent(maxOf((machine) => machine.cpuStarvation));
-  const drops = maxOf(
-    ({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0),
-  );
+  const load = worstMachineLoad(runs);
+  if (load === undefined) return [];
   return [
-    `  machine load: longest stall ${late} ms, slowdown ${slow}x, nodes starved of CPU ${starved} of the time, ${formatCount(drops, 'datagram')} dropped`,
+    `  machine load: longest stall ${load.timerLag} ms, slowdown ${load.slowdown.toFixed(1)}x, nodes starved of CPU ${formatPercent(load.cpuStarvation)} of the time, ${formatCount(load.drops, 'datagram')} dropped`,
   ];
 }
 
@@ -364,7 +345,7 @@ function formatComparison(strategies: AllStrategies, provenance: Provenance): st
 
 function toCells({ measure, values, bound }: ComparisonRow): string[] {
   const shown = values.map(({ text, isBest }) => text + (isBest ? BEST_MARKER : ' '.repeat(BEST_MARKER.length)));
-  return [measure.name, ...shown, bound === undefined ? '' : formatMetric(measure, bound)];
+  return [measure.name, ...shown, bound === undefined ? '' : formatMetric(measure.number, bound)];
 }
 
 /** Formats the coverage curves of all strategies on a common time scale. */
@@ -374,7 +355,7 @@ function formatCurves(strategies: readonly StrategyRuns[]): string[] {
   const lines = strategies.map(
     ({ title, runs }) => `${formatSparkline(computeCoverageCurve(runs, end).mean)}  ${title}`,
   );
-  return [...lines, `coverage over the first ${formatRounded(end)} ms after publication`];
+  return [...lines, `coverage over the first ${formatValue(end, ' ms')} after publication`];
 }
 
 function formatStrategy(strategy: StrategyRuns): string[] {
@@ -388,9 +369,9 @@ function formatOutcome(strategy: StrategyRuns): string[] {
 /** Number of operations per broadcast in Maelstrom's broadcast workload, where half of the operations are reads. */
 const OPERATIONS_PER_BROADCAST = 2;
 
-/** Formats the metrics that Maelstrom reports, under Maelstrom's names and averaged over the runs. */
+/** Formats the metrics that Maelstrom reports, under Maelstrom's names as medians across the runs. */
 function formatMaelstromMetrics({ runs }: ScenarioRuns): string[] {
-  const perBroadcast = meanOf(runs, messagesPerBroadcast);
+  const perBroadcast = medianOf(runs, messagesPerBroadcast);
   return [
     'Maelstrom metrics',
     `  msgs-per-op       ${(perBroadcast / OPERATIONS_PER_BROADCAST).toFixed(2)}  (${perBroadcast.toFixed(2)} per broadcast, assuming one read per broadcast)`,
@@ -407,7 +388,7 @@ function messagesPerBroadcast({ traffic, rumors }: NetworkReport): number {
 function formatLatencies(runs: ScenarioRuns['runs']): string {
   return runs[0].report.propagation
     .map(({ fraction }, at) => {
-      const ms = meanOf(runs, ({ propagation }) => propagation[at]?.ms ?? Number.POSITIVE_INFINITY);
+      const ms = medianOf(runs, ({ propagation }) => propagation[at]?.ms ?? Number.POSITIVE_INFINITY);
       return `${fraction}: ${Number.isFinite(ms) ? `${formatRounded(ms)} ms` : 'never'}`;
     })
     .join(', ');

@@ -18,9 +18,15 @@ import { type ChartData, collectChartData } from '../../../testbed/report/chart-
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { customMetricsCsv, deliveryCsvRows } from '../../../testbed/report/exports.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
-import { customMetricTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
+import {
+  customMetricTable,
+  findFailedAssertions,
+  outcomeOf,
+  type ScenarioRun,
+  type ScenarioRuns,
+} from '../../../testbed/report/results.js';
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
-import { findFailedAssertions, runScenarioRepeatedly } from '../../../testbed/runner/run-all.js';
+import { runScenarioRepeatedly } from '../../../testbed/runner/run-all.js';
 import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
 import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';

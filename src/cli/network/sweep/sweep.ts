@@ -331,7 +331,7 @@ function formatMedians(sweep: SweepMedians): string {
       const estimate = estimateOf(combination);
       return Number.isNaN(estimate.value)
         ? 'none'
-        : `${formatValue(estimate.value, unit)} (${formatInterval(estimate) || 'too few runs'})`;
+        : `${formatValue(estimate.value, unit)} (${formatInterval(estimate, unit) || 'too few runs'})`;
     });
     return [...combination.values, String(combination.runs), ...cells];
   });

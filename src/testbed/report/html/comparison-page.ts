@@ -4,16 +4,10 @@ import { formatCount } from '../../../core/format.js';
 import { coverageComparison } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
 import { seriesClass } from '../charts/theme.js';
-import {
-  type ComparisonRow,
-  compareStrategies,
-  formatMetric,
-  getCoverageCurveEndMs,
-  type StrategyRuns,
-} from '../comparison.js';
+import { type ComparisonRow, compareStrategies, getCoverageCurveEndMs, type StrategyRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
-import { deliveryOrderNotes, hasOnlyCustomMetrics, outcomeOf } from '../results.js';
+import { deliveryOrderNotes, formatMetric, hasOnlyCustomMetrics, metricDistribution, outcomeOf } from '../results.js';
 import { htmlPage, provenanceMarkup, type Section } from './page.js';
 import {
   assertionsSection,
@@ -47,9 +41,9 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance): 
 }
 
 function leadMarkup(strategies: Strategies): string {
-  const [{ runs }] = strategies;
-  const { nodes, rumors, engine } = runs[0].report;
-  const overview = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${engine} engine. ${formatCount(runs.length, 'run')} per dissemination strategy, using the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
+  const [{ runs, scenario, engine }] = strategies;
+  const rumors = metricDistribution(runs, 'rumors').median;
+  const overview = `${formatCount(scenario.nodes.length, 'node')}, ${formatCount(rumors, 'rumor')}, ${engine} engine. ${formatCount(runs.length, 'run')} per dissemination strategy, using the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
   return `${strategies.map(outcomeMarkup).join('')}<p>${overview}</p>`;
 }
 
@@ -87,25 +81,25 @@ function metricRowMarkup({ measure, values, bound }: ComparisonRow): string {
     const range =
       over.p10 === over.p90
         ? ''
-        : `<span class="quiet">${formatMetric(measure, over.p10)} to ${formatMetric(measure, over.p90)}</span>`;
+        : `<span class="quiet">${formatMetric(measure.number, over.p10)} to ${formatMetric(measure.number, over.p90)}</span>`;
     const fraction = Number.isFinite(over.median) ? over.median / (max || 1) : 1;
     const bar = `<span class="${seriesClass(index)} amount" style="width:${(MAX_BAR_WIDTH_REM * fraction).toFixed(2)}rem"></span>`;
     return `<td><span${isBest ? ' class="best"' : ''}>${text}</span>${bar}${range}</td>`;
   });
-  const last = bound === undefined ? '' : formatMetric(measure, bound);
+  const last = bound === undefined ? '' : formatMetric(measure.number, bound);
   return `<tr><td>${measure.name}</td>${cells.join('')}<td class="bound">${last}</td></tr>`;
 }
 
 function coverageSection(strategies: Strategies): Section {
   const end = getCoverageCurveEndMs(strategies);
   const curves = strategies.map(({ runs }) => meanCoverageCurve(runs, end));
-  const [{ runs, summary }] = strategies;
+  const [{ runs }] = strategies;
   const keys = strategies.map(legendMarkup).join(' &ensp; ');
   const band = runs.length > 1 ? ' Lines show the mean across runs, and bands show the 10th to 90th percentiles.' : '';
   return {
     heading: 'Coverage',
     caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
-    content: `<p>${keys}</p><figure>${coverageComparison(curves, summary.metrics.lowerBoundMs?.median ?? 0)}</figure>`,
+    content: `<p>${keys}</p><figure>${coverageComparison(curves, metricDistribution(runs, 'lowerBoundMs').median)}</figure>`,
   };
 }
 

@@ -4,7 +4,6 @@
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
-import { percentile } from '../../recording/statistics.js';
 import { collectScenarioNotes } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
@@ -19,11 +18,17 @@ import {
   customMetricCurve,
   customMetricTable,
   deliveryOrderNotes,
+  findFailedAssertions,
+  formatMedian,
+  formatMetric,
+  getMetric,
   hasOnlyCustomMetrics,
-  meanOf,
+  metricDistribution,
   outcomeOf,
   type Reports,
+  totalCheckCounts,
   trafficPerDelivery,
+  worstMachineLoad,
 } from '../results.js';
 import { htmlPage, htmlTable, provenanceMarkup, type Section } from './page.js';
 
@@ -50,8 +55,10 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance): stri
 }
 
 function leadMarkup(strategy: StrategyRuns): string {
-  const { nodes, rumors, deliveries, engine } = strategy.runs[0].report;
-  const overview = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${formatNumber(deliveries)} deliveries, ${engine} engine.`;
+  const { scenario, engine, runs } = strategy;
+  const rumors = formatCount(metricDistribution(runs, 'rumors').median, 'rumor');
+  const medians = runs.length > 1 ? ` Unless stated otherwise, figures are medians of ${runs.length} runs.` : '';
+  const overview = `${formatCount(scenario.nodes.length, 'node')}, ${rumors}, ${formatMedian(runs, 'deliveries')} deliveries, ${engine} engine.${medians}`;
   return (
     outcomeMarkup(strategy) + [overview, ...deliveryOrderNotes(strategy.runs)].map((line) => `<p>${line}</p>`).join('')
   );
@@ -63,7 +70,7 @@ function leadMarkup(strategy: StrategyRuns): string {
 function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   const { assertionResults, result } = runs[0];
   const wasChecked =
-    assertionResults.length > 0 || result.reasons.length > 0 || Object.keys(result.checkCounts).length > 0;
+    assertionResults.length > 0 || runs.some((run) => run.result.reasons.length > 0) || totalCheckCounts(runs).size > 0;
   if (!wasChecked) return '';
   const all = formatCount(runs.length, 'run');
   const messages = {
@@ -82,25 +89,28 @@ function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
 export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
   const [first] = runs;
   if (first.assertionResults.length === 0) return undefined;
-  const rows = first.assertionResults.map(({ assertion, measured }, at) => {
-    const passCount = runs.filter(({ assertionResults }) => assertionResults[at]?.passed === true).length;
-    return [assertion, passCount === runs.length ? 'passed' : 'failed', `${passCount} of ${runs.length}`, measured];
+  const failures = findFailedAssertions(runs);
+  const rows = first.assertionResults.map(({ assertion, measured }) => {
+    const failure = failures.find((each) => each.assertion === assertion);
+    const passCount = runs.length - (failure?.failed.length ?? 0);
+    const shown = failure?.first ?? { measured, seed: first.seed };
+    const result = failure === undefined ? 'passed' : 'failed';
+    return [assertion, result, `${passCount} of ${runs.length}`, shown.measured, String(shown.seed)];
   });
   return {
     heading: 'Assertions',
-    content: htmlTable(['assertion', 'result', 'runs passed', 'measured in the first run'], rows),
+    content: htmlTable(['assertion', 'result', 'runs passed', 'measured', 'with seed'], rows),
   };
 }
 
 /** Lists the protocol requirements that were checked and the nodes that violated them. */
 export function requirementsSection({ runs }: StrategyRuns): Section | undefined {
   const results = runs.map(({ result }) => result);
-  const ids = [
-    ...new Set(results.flatMap(({ checkCounts }) => Object.keys(checkCounts) as TrafficRequirement[])),
-  ].sort();
+  const counts = totalCheckCounts(runs);
+  const ids = [...counts.keys()].sort() as TrafficRequirement[];
   if (ids.length === 0) return undefined;
   const rows = ids.map((id) => {
-    const times = results.reduce((sum, { checkCounts }) => sum + (checkCounts[id] ?? 0), 0);
+    const times = counts.get(id) ?? 0;
     const violators = [
       ...new Set(
         results.flatMap(({ violations }) =>
@@ -121,28 +131,24 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
   };
 }
 
-/** Reports the machine load during the first run. */
+/** Reports the worst machine load in any run. */
 export function machineSection({ runs }: StrategyRuns): Section | undefined {
-  const report = runs[0].result.machine;
+  const report = worstMachineLoad(runs);
   if (report === undefined) return undefined;
-  const lost = report.drops.proxy + Object.values(report.drops.nodes).reduce((sum, each) => sum + each, 0);
   const rows = [
     ['CPU cores', String(report.cores)],
-    ['max timer lag', `${formatNumber(report.timerLag.max)} ms`],
-    ['CPU benchmark slowdown (p90)', `${report.slowdown.p90.toFixed(1)}×`],
-    [
-      'CPU pressure (time spent waiting for a CPU)',
-      report.cpuPressure === undefined ? 'unknown' : formatPercent(report.cpuPressure),
-    ],
+    ['max timer lag', `${report.timerLag} ms`],
+    ['CPU benchmark slowdown (p90)', `${report.slowdown.toFixed(1)}×`],
+    ['CPU pressure (time spent waiting for a CPU)', formatValue(100 * report.cpuPressure, '%')],
     ['CPU starvation caused by other programs (p90)', `${formatPercent(report.cpuStarvation)} of the time`],
-    ['CPU steal time', report.cpuSteal === undefined ? 'unknown' : formatPercent(report.cpuSteal)],
-    ['packets dropped by full receive buffers', formatNumber(lost)],
+    ['CPU steal time', formatValue(100 * report.cpuSteal, '%')],
+    ['packets dropped by full receive buffers', formatNumber(report.drops)],
   ];
   const caption =
     report.overloadReasons.length === 0
       ? 'The machine load was low enough for reliable timing checks.'
       : `The machine was overloaded: ${report.overloadReasons.map(escapeMarkup).join('; ')}.`;
-  return { heading: 'Machine', content: htmlTable(['', ''], rows), caption };
+  return { heading: 'Machine', content: htmlTable(['', runs.length > 1 ? 'worst in any run' : ''], rows), caption };
 }
 
 const MAX_LISTED_VIOLATIONS = 10;
@@ -173,7 +179,7 @@ function coverageSection({ runs }: StrategyRuns): Section {
   const { rumors, actions } = runs[0].report;
   const events: ChartEvent[] =
     rumors === 1 ? actions.slice(0, 12).map(({ at, description }) => ({ at, label: description })) : [];
-  const bound = meanOf(runs, ({ lowerBounds }) => lowerBounds.ms);
+  const bound = metricDistribution(runs, 'lowerBoundMs').median;
   const band =
     runs.length > 1
       ? ` The line shows the mean of ${runs.length} runs, and the band shows the 10th to 90th percentiles.`
@@ -186,11 +192,17 @@ function coverageSection({ runs }: StrategyRuns): Section {
 }
 
 function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
-  const times = runs[0].report.coverage.map(({ fraction }, at) => {
-    const ms = runs.map(({ report }) => report.coverage[at]?.ms ?? Number.POSITIVE_INFINITY).toSorted((a, b) => a - b);
-    return [formatPercent(fraction), ...[0.1, 0.5, 0.9].map((part) => formatValue(percentile(ms, part), ' ms'))];
+  const times = ([10, 50, 90, 95, 99, 100] as const).map((percent) => {
+    const name = `timeTo${percent}` as const;
+    const { p10, p90 } = metricDistribution(runs, name);
+    return [`${percent}%`, formatMetric(name, p10), formatMedian(runs, name), formatMetric(name, p90)];
   });
-  return htmlTable(['delivered', 'p10', 'median', 'p90'], times, ['lower bound', '', formatValue(bound, ' ms'), '']);
+  return htmlTable(['delivered', 'p10', 'median', 'p90'], times, [
+    'lower bound',
+    '',
+    formatMetric('lowerBoundMs', bound),
+    '',
+  ]);
 }
 
 /**
@@ -209,15 +221,18 @@ function trafficSection({ runs, summary }: StrategyRuns): Section {
   const traffic = trafficPerDelivery(runs);
   const rows = traffic.map(({ kind, ...amounts }) => [
     kind,
-    ...[amounts.packets, amounts.bytes, amounts.bytesWithHeaders].map(formatNumber),
+    ...[amounts.packets, amounts.bytes, amounts.bytesWithHeaders].map((value) => formatValue(value)),
   ]);
-  const bars = traffic.slice(0, -3).map(({ kind, packets }) => ({ name: kind, value: packets }));
-  const { redundancy, rumorsPerDelivery } = summary.metrics;
+  const bars = traffic
+    .slice(0, -3)
+    .filter(({ packets }) => Number.isFinite(packets))
+    .map(({ kind, packets }) => ({ name: kind, value: packets }));
+  const { redundancy } = summary.metrics;
   const heading = redundancy === undefined ? 'Packets sent' : 'Packets per delivery';
   const caption =
     redundancy === undefined
       ? 'Nothing was delivered.'
-      : `Rumors per delivery: ${formatNumber(rumorsPerDelivery?.median ?? 0)} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatNumber(redundancy.median)}.`;
+      : `Rumors per delivery: ${formatMedian(runs, 'rumorsPerDelivery')} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatMedian(runs, 'redundancy')}.`;
   const table = htmlTable(['kind', 'packets', 'bytes', 'bytes with headers'], rows);
   return { heading, caption, content: `<figure>${barChart(heading, bars)}</figure>${table}` };
 }
@@ -269,7 +284,7 @@ export function graphSection({ runs: [run] }: StrategyRuns): Section {
   ];
   return {
     heading: 'Topology',
-    caption: 'Measured at the start of the run.',
+    caption: 'Measured at the start of the first run.',
     content: htmlTable(['metric', 'value'], rows),
   };
 }
@@ -280,13 +295,12 @@ function formatMeasure({ value, isExact }: Measure, qualifier: string): string {
 
 export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
   if (all.length === 1) return undefined;
-  const rows = all.map(({ report: { seed, coverage: fractions, residue, perDelivery, maxHops }, result }) => [
-    String(seed),
+  const rows = all.map(({ report, result }) => [
+    String(report.seed),
     result.outcome,
-    formatValue(fractions.at(-1)?.ms ?? Number.POSITIVE_INFINITY, ' ms'),
-    formatPercent(residue),
-    formatNumber(perDelivery.packets),
-    formatValue(maxHops),
+    ...(['timeTo100', 'residue', 'packetsPerDelivery', 'maxHops'] as const).map((name) =>
+      formatMetric(name, getMetric(report, name)),
+    ),
   ]);
   return {
     heading: 'Runs',

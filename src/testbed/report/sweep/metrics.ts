@@ -2,7 +2,7 @@
 // distribution-free 95% confidence interval. This file also contains the stopping rule for sweeps that run until a
 // target precision is reached.
 import type { Outcome } from '../../checker/result.js';
-import { mean, percentile } from '../../recording/statistics.js';
+import { distribution } from '../../recording/statistics.js';
 import { formatValue } from '../format.js';
 import { type PassRate, passRateOf, type SummaryMetric } from '../results.js';
 
@@ -26,7 +26,7 @@ export const SWEEP_METRICS = [
     title: 'time to the last delivery (even if coverage is incomplete)',
     number: 'lastDelivery',
   },
-  { column: 'residue', title: 'residue (fraction of deliveries missing at the end)', number: 'residue' },
+  { column: 'residue', title: 'residue (deliveries missing at the end)', number: 'residue' },
   { column: 'rumors_per_delivery', title: 'rumors per delivery', number: 'rumorsPerDelivery' },
   { column: 'packets_per_delivery', title: 'packets per delivery', number: 'packetsPerDelivery' },
   {
@@ -83,25 +83,29 @@ export function selectDisplayedMetrics({ combinations, recorded }: SweepMedians)
   const hasDeliveries =
     recorded.length === 0 || combinations.some(({ medians }) => medians.time_to_50_ms.value < Number.POSITIVE_INFINITY);
   const measures = SWEEP_METRICS.filter(({ column }) => hasDeliveries && (column !== 'residue' || hasResidue));
-  const medians = [...recorded, ...measures].map((measure) => ({
-    ...measure,
-    unit: measure.column.endsWith('_ms') ? ' ms' : '',
-    estimateOf: ({ medians: all }: CombinationMedians) => all[measure.column] as Estimate,
-  }));
+  const medians = [...recorded, ...measures].map((measure): DisplayedMetric => {
+    if (measure.column === 'residue')
+      return { ...measure, unit: '%', estimateOf: (each) => toPercent(each.medians.residue) };
+    const unit = measure.column.endsWith('_ms') ? ' ms' : '';
+    return { ...measure, unit, estimateOf: (each) => each.medians[measure.column] as Estimate };
+  });
   return combinations.every(({ rate, runs }) => rate.passed === runs) ? medians : [PASS_RATE, ...medians];
 }
 
 /** Converts a pass rate to an estimate in percent. */
 function estimatePassRate({ fraction, low, high }: PassRate): Estimate {
   if (fraction === undefined) return { value: Number.NaN, interval: undefined };
-  return { value: 100 * fraction, interval: { low: 100 * low, high: 100 * high } };
+  return toPercent({ value: fraction, interval: { low, high } });
+}
+
+function toPercent({ value, interval }: Estimate): Estimate {
+  return { value: 100 * value, interval: interval && { low: 100 * interval.low, high: 100 * interval.high } };
 }
 
 /** Formats a confidence interval without its unit, for example `410 to 430`. Empty if there is no interval. */
-export function formatInterval({ interval }: Estimate): string {
-  return interval === undefined
-    ? ''
-    : [...new Set([formatValue(interval.low), formatValue(interval.high)])].join(' to ');
+export function formatInterval({ interval }: Estimate, unit: string): string {
+  const format = (value: number): string => formatValue(value, unit).replace(unit, '');
+  return interval === undefined ? '' : [...new Set([interval.low, interval.high].map(format))].join(' to ');
 }
 
 /** The metric that decides when to stop. A parameter combination gets more runs until this metric is precise enough. */
@@ -155,16 +159,17 @@ const TAIL_PROBABILITY = 0.025;
 /**
  * Estimates the median, with a 95% confidence interval based on order statistics. The interval is valid for any
  * distribution because the number of values below the true median is binomial with p = 0.5. An interval requires at
- * least six values. Values may be Infinity.
+ * least six values. Values may be Infinity. Unknown values (NaN) are ignored.
  */
 export function estimateMedian(values: readonly number[]): EstimatedMedian {
-  const ascending = Float64Array.from(values).sort();
+  const ascending = Float64Array.from(values.filter((value) => !Number.isNaN(value))).sort();
+  const { median = Number.NaN, mean = Number.NaN } = distribution(ascending) ?? {};
   const beyond = lowerBoundRank(ascending.length);
   const interval =
     beyond === 0
       ? undefined
       : { low: ascending[beyond - 1] as number, high: ascending[ascending.length - beyond] as number };
-  return { value: percentile(ascending, 0.5), mean: mean(values), interval };
+  return { value: median, mean, interval };
 }
 
 /** Returns the largest k such that P(fewer than k values are below the true median) is at most `TAIL_PROBABILITY`. */

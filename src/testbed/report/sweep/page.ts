@@ -53,7 +53,7 @@ function rowOf(combination: CombinationMedians, measures: readonly DisplayedMetr
   const cells = measures.map((measure) => {
     const estimate = measure.estimateOf(combination);
     const text = formatValue(estimate.value, measure.unit);
-    const lines = `${text}<span class="quiet">${formatInterval(estimate)}</span>`;
+    const lines = `${text}<span class="quiet">${formatInterval(estimate, measure.unit)}</span>`;
     return {
       text,
       value: Math.min(estimate.value, Number.MAX_VALUE),
@@ -140,7 +140,7 @@ function toPoint(
 ): MedianPoint {
   const { values, runs } = combination;
   const estimate = measure.estimateOf(combination);
-  const result = [formatValue(estimate.value, measure.unit), formatInterval(estimate)]
+  const result = [formatValue(estimate.value, measure.unit), formatInterval(estimate, measure.unit)]
     .filter(Boolean)
     .join(', 95% confidence interval ');
   return {
