@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
@@ -24,10 +23,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 )
-
-// keepAlive fails calls within 30 seconds if the server hangs or becomes unreachable. A server may be busy for up to 20
-// seconds without losing the connection.
-var keepAlive = keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}
 
 // WithTLS returns a dial option that enables TLS. The directory must contain ca.pem, client.pem and client-key.pem,
 // copied from the server's -tls directory. With a token, only ca.pem is required. An empty directory name disables TLS.
@@ -64,7 +59,7 @@ func credentialOptions(options []grpc.DialOption) ([]grpc.DialOption, error) {
 		}
 		security = credentials.NewTLS(config)
 	}
-	resolved := []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithKeepaliveParams(keepAlive)}
+	resolved := []grpc.DialOption{grpc.WithTransportCredentials(security)}
 	if token != "" {
 		resolved = append(resolved, grpc.WithPerRPCCredentials(bearer(token)))
 	}
@@ -188,14 +183,15 @@ const maxMessageBytes = 64 << 20
 
 // dial creates a connection that is established on the first call. The caller's options override the defaults.
 func dial(address string, options []grpc.DialOption) (*grpc.ClientConn, error) {
-	// Reconnect quickly so that watches resume promptly. gRPC's default backoff grows to two minutes.
-	reconnect := backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second}
+	reconnect := backoff.DefaultConfig
+	reconnect.BaseDelay, reconnect.MaxDelay = minBackoff, maxBackoff
 	resolved, err := credentialOptions(options)
 	if err != nil {
 		return nil, err
 	}
 	defaults := []grpc.DialOption{
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: connectTimeout}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepAliveInterval, Timeout: keepAliveTimeout}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
 		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
 		grpc.WithChainUnaryInterceptor(explainDeadline),
@@ -215,7 +211,3 @@ func withTarget(ctx context.Context, node, network string) context.Context {
 	}
 	return ctx
 }
-
-// connectTimeout limits one connection attempt, including the TLS and HTTP/2 handshakes. The value is gRPC's default. A
-// shorter timeout makes calls fail while the server is busy or far away.
-const connectTimeout = 20 * time.Second

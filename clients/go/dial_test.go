@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -32,6 +33,15 @@ func TestConnectNetworkAppliesDialOptions(t *testing.T) {
 	if len(called) != 1 || called[0] != pb.NodeService_GetNode_FullMethodName {
 		t.Fatalf("called %v", called)
 	}
+}
+
+// The handshake takes longer than the maximum backoff, which gRPC uses as the timeout unless a longer one is set.
+func TestClientCompletesSlowHandshake(t *testing.T) {
+	t.Parallel()
+	directory := t.TempDir()
+	slow := startProxy(t, peerstertest.StartNode(t, "alice", "-tls="+directory).Address())
+	slow.setDelay(1500 * time.Millisecond)
+	must(connect(t, slow.address(), peerster.WithTLS(directory)).Info(testContext(t)))(t)
 }
 
 // deadProxy is a proxy URL on which nothing listens.

@@ -58,15 +58,15 @@ func (n *Node) Kill(ctx context.Context) error {
 // and addresses. A network node may get a new gossip address. The Node and its watches remain usable.
 //
 // Restart fails with reason UNSUPPORTED for a node from [Connect] or if the node does not support [KeepMemory], and
-// with NOT_STARTED if a process from [StartNode] fails to start.
+// then leaves a running node running. It fails with NOT_STARTED if a process from [StartNode] fails to start, and with
+// codes.DeadlineExceeded if that process does not respond within 30 seconds of starting.
 func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	memory := memoryFor(options)
 	switch {
 	case n.network != nil:
-		if err := n.Kill(ctx); err != nil {
-			return err
-		}
-		return n.network.restart(ctx, memory, []string{n.Name()})
+		request := &npb.RestartNodesRequest{Network: n.network.name, Nodes: Select(n.Name()), Memory: memory, CrashFirst: true}
+		_, err := n.network.RPC.RestartNodes(ctx, request)
+		return wrap(err)
 	case n.process == nil:
 		return unsupported("cannot restart %v: only nodes in a network or started by StartNode can be restarted", n)
 	case memory == npb.NodeMemory_NODE_MEMORY_KEPT:
@@ -77,6 +77,8 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 	}
 	// gRPC fails calls immediately while it backs off from the killed process, so wait until it has reconnected.
 	n.connection.ResetConnectBackoff()
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
 	_, err := n.RPC.GetNode(ctx, &pb.GetNodeRequest{}, grpc.WaitForReady(true))
 	return wrap(err)
 }

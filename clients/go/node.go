@@ -56,18 +56,15 @@ func Connect(address string, options ...grpc.DialOption) (*Node, error) {
 // the address of the network server. See also [Node.GossipAddress].
 func (n *Node) Address() string { return n.address }
 
-// lookupTimeout is the timeout for the RPCs that Name and GossipAddress make, because those methods take no context.
-const lookupTimeout = 10 * time.Second
-
 // Name returns the node's name, which is the origin of the messages that the node publishes.
 //
-// For a node from [Connect], the first call fetches the name and returns "" if the node does not respond within 10
+// For a node from [Connect], the first call fetches the name and returns "" if the node does not respond within 30
 // seconds. Use [Node.Info] to get the error.
 func (n *Node) Name() string {
 	if name, _ := n.identity(); name != "" || n.network != nil {
 		return name
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()
 	info, _ := n.Info(ctx)
 	return info.GetName()
@@ -75,11 +72,11 @@ func (n *Node) Name() string {
 
 // GossipAddress returns the address at which peers reach the node: ip:port, or "virtual:N" on the emulated engine.
 //
-// Unless the node comes from [StartNode], GossipAddress makes an RPC that takes at most 10 seconds, because a restart
+// Unless the node comes from [StartNode], GossipAddress makes an RPC that takes at most 30 seconds, because a restart
 // can change the address. If the RPC fails, GossipAddress returns the last known address, or "" if there is none. If an
 // emulated node is down and its address is unknown, the node's name is returned instead.
 func (n *Node) GossipAddress() string {
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()
 	address, _ := n.resolveGossipAddress(ctx)
 	return address

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 )
 
 // proxy is a TCP proxy that can drop its connections.
@@ -15,6 +16,7 @@ type proxy struct {
 	mutex    sync.Mutex
 	target   string
 	open     []net.Conn
+	delay    time.Duration
 }
 
 func startProxy(t *testing.T, target string) *proxy { return startProxyAt(t, "127.0.0.1", target) }
@@ -38,6 +40,13 @@ func (p *proxy) setTarget(target string) {
 	p.target = target
 }
 
+// setDelay makes each new connection wait before the proxy forwards it, which slows down the handshake.
+func (p *proxy) setDelay(delay time.Duration) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.delay = delay
+}
+
 // disconnect closes all open connections.
 func (p *proxy) disconnect() {
 	p.mutex.Lock()
@@ -55,6 +64,7 @@ func (p *proxy) accept() {
 			return
 		}
 		p.mutex.Lock()
+		time.Sleep(p.delay)
 		server, err := net.Dial("tcp", p.target)
 		if err != nil {
 			_ = client.Close()

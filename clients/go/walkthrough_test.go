@@ -97,6 +97,7 @@ func TestRestartLosesMemoryByDefaultOnEveryEngine(t *testing.T) {
 			err := n2.Restart(ctx, peerster.KeepMemory())
 			if engine == peerster.EngineProcesses {
 				expectEqual(t, peerster.ReasonOf(err), "UNSUPPORTED")
+				expectEqual(t, must(n2.State(ctx))(t), peerster.NodeUp)
 				return
 			}
 			check(t, err)

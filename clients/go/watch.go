@@ -23,14 +23,6 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-const (
-	minBackoff = 50 * time.Millisecond
-	maxBackoff = time.Second
-	// subscribeTimeout limits the wait for the first response of a stream. A call that races with a server shutdown may
-	// never get a response.
-	subscribeTimeout = 10 * time.Second
-)
-
 // Watch is a subscription to messages, created by [Node.Watch] or [Network.Watch]. It delivers each message once, in
 // log order, and resumes automatically after lost connections and node restarts.
 //
@@ -93,7 +85,7 @@ func WithoutAdvancingTime() WatchOption {
 // Watch subscribes to the node's messages. Every message that the node accepts after Watch returns is delivered. The
 // watch ends when ctx is done or [Watch.Close] is called.
 //
-// Watch fails with codes.Unavailable if the node is unreachable or does not respond within 10 seconds.
+// Watch fails with codes.Unavailable if the node is unreachable or does not respond within 30 seconds.
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	watch := &Watch{node: n, ctx: ctx, cancel: cancel, request: &pb.WatchRumorsRequest{}, dedup: newDedup(), backoff: minBackoff}
@@ -160,7 +152,7 @@ func (w *Watch) recvWithTimeout() (*pb.WatchRumorsResponse, error) {
 	if w.isVirtual || w.timeout == 0 {
 		return w.recv()
 	}
-	limit := max(w.timeout, w.timeout+subscribeTimeout) // max guards against overflow.
+	limit := max(w.timeout, w.timeout+resubscribeTimeout) // max guards against overflow.
 	return w.receiveWithin(limit, timedOut(w.timeout), w.recv)
 }
 
@@ -215,7 +207,10 @@ func (w *Watch) subscribe(fromNow bool) error {
 		w.cancelStream()
 	}
 	w.streamCtx, w.cancelStream = context.WithCancel(w.node.OutgoingContext(w.ctx))
-	limit := subscribeTimeout
+	limit := responseTimeout
+	if w.stream != nil {
+		limit = resubscribeTimeout
+	}
 	if w.stream != nil && !w.isVirtual && w.timeout > 0 {
 		limit = min(w.timeout, limit)
 	}

@@ -1,10 +1,10 @@
 // `peerster call`: calls any gRPC method with a JSON request, using the service descriptors that are built into the
 // program.
 import { type DescMessage, type DescMethod, fromBinary, type Message, toBinary, toJson } from '@bufbuild/protobuf';
-import { Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import { ClientError, Status, Metadata as Trailer } from 'nice-grpc-common';
-import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
+import { openChannel } from '../../clients/typescript/src/channel.js';
 import { fromGrpcError } from '../../clients/typescript/src/errors.js';
 import { API_REGISTRY, parseJsonRequest } from '../api/gateway/json.js';
 import { STATUS_DETAILS_KEY } from '../api/status.js';
@@ -61,8 +61,9 @@ function formatMethod(method: DescMethod): string {
 async function callMethod(method: DescMethod, json: string, flags: CallFlags, io: Io): Promise<void> {
   const requests = readRequests(method, json, flags);
   const stop = io.stopSignal();
-  const { channel, options, metadata } = toGrpcCredentials(await readCredentials(flags));
-  const client = new Client(flags.address, channel, { 'grpc.enable_http_proxy': 0, ...options });
+  const { channel, metadata } = openChannel(flags.address, await readCredentials(flags));
+  // The client ignores its credentials argument because the channel already has credentials.
+  const client = new Client(flags.address, ChannelCredentials.createInsecure(), { channelOverride: channel });
   const toLine = (bytes: Buffer): string => `${formatMessage(method.output, bytes)}\n`;
   const { path } = getDefinition(method);
   const toBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes);

@@ -381,7 +381,7 @@ describe('watch', () => {
   });
 
   test.each([
-    ['getVersionVector', { code: Status.UNAVAILABLE, message: 'the server did not respond within 10000 ms' }],
+    ['getVersionVector', { code: Status.UNAVAILABLE, message: 'the server did not respond within 30000 ms' }],
     ['listMessages', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
   ])('a watch fails if the server hangs in %s', async (method, error) => {
     vi.useFakeTimers();
@@ -389,7 +389,7 @@ describe('watch', () => {
     const { connection } = scriptedConnection([[subscribed('one', 0), SILENCE]]);
     Object.assign(connection.node, { [method]: (_: unknown, { signal }: { signal: AbortSignal }) => silence(signal) });
     const first = watch(connection, { timeout: 50 }).next();
-    await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(20_000)]);
+    await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(30_000)]);
   });
 
   test('a watch ends without an error if it is aborted between connection attempts', async () => {

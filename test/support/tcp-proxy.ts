@@ -6,9 +6,15 @@ export class TcpProxy {
   private readonly sockets = new Set<Socket>();
   private readonly server: Server;
 
+  /** Time for which each new connection waits before it is forwarded, in milliseconds. */
+  delayMs = 0;
+
   /** @param target Address (`ip:port`) to which new connections are forwarded. */
   constructor(public target: string) {
-    this.server = createServer((client) => this.forward(client));
+    this.server = createServer((client) => {
+      if (this.delayMs === 0) this.forward(client);
+      else setTimeout(() => this.forward(client), this.delayMs);
+    });
   }
 
   async start(host = '127.0.0.1'): Promise<string> {

@@ -30,7 +30,7 @@ var defaultSeed = sync.OnceValue(func() uint64 { return uint64(rand.Uint32()) + 
 const (
 	// maxReportedLines (per node) and maxReportedNodes limit how much node output is logged when a test fails.
 	maxReportedLines, maxReportedNodes = 20, 20
-	reportTimeout                      = 5 * time.Second
+	reportTimeout                      = 10 * time.Second
 )
 
 // creationTimeout is long enough to start 20 processes on a busy machine.

@@ -135,12 +135,14 @@ type NetworkServiceClient interface {
 	CrashNodes(ctx context.Context, in *CrashNodesRequest, opts ...grpc.CallOption) (*CrashNodesResponse, error)
 	// Restarts nodes that have crashed.
 	//
-	// By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+	// By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+	// set.
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-	// - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+	//   - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+	//   - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+	//     as a process. No node is changed.
 	RestartNodes(ctx context.Context, in *RestartNodesRequest, opts ...grpc.CallOption) (*RestartNodesResponse, error)
 	// Suspends nodes until ResumeNodes is called.
 	//
@@ -640,12 +642,14 @@ type NetworkServiceServer interface {
 	CrashNodes(context.Context, *CrashNodesRequest) (*CrashNodesResponse, error)
 	// Restarts nodes that have crashed.
 	//
-	// By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+	// By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+	// set.
 	//
 	// Errors:
 	//
-	// - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-	// - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+	//   - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+	//   - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+	//     as a process. No node is changed.
 	RestartNodes(context.Context, *RestartNodesRequest) (*RestartNodesResponse, error)
 	// Suspends nodes until ResumeNodes is called.
 	//

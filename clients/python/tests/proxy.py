@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import socket
 import threading
+import time
 
 
 class Proxy:
-    def __init__(self, target: str, host: str = "127.0.0.1") -> None:
+    def __init__(self, target: str, host: str = "127.0.0.1", delay: float = 0) -> None:
+        """Each new connection waits for ``delay`` seconds before it is forwarded."""
+        self._delay = delay
         self.set_target(target)
         self._listener = socket.create_server((host, 0))
         self._open: set[socket.socket] = set()
@@ -47,6 +50,7 @@ class Proxy:
                 client, _ = self._listener.accept()
             except OSError:
                 return
+            time.sleep(self._delay)
             try:
                 server = socket.create_connection(self._target)
             except OSError:

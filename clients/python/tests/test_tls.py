@@ -189,3 +189,10 @@ def test_watch_resumes_after_a_silent_connection_loss(servers: Servers, monkeypa
         node.send("after the silence")
         assert next(watch).text == "after the silence"
     proxy.close()
+
+
+def test_client_completes_a_handshake_that_takes_longer_than_the_maximum_backoff(servers: Servers) -> None:
+    slow = Proxy(servers.alice.address, delay=1.5)
+    with Node(slow.address, tls=servers.directory) as client:
+        assert client.info().name == "alice"
+    slow.close()

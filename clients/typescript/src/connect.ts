@@ -4,13 +4,13 @@ import {
   type Channel,
   type ClientMiddleware,
   type CompatServiceDefinition,
-  createChannel,
   createClientFactory,
   Metadata,
 } from 'nice-grpc';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
-import { type Credentials, type GrpcCredentials, KEEP_ALIVE, toGrpcCredentials } from './credentials.js';
+import { openChannel } from './channel.js';
+import type { Credentials } from './credentials.js';
 import { errorMiddleware } from './errors.js';
 
 /** A connection to the API of one node. */
@@ -45,14 +45,6 @@ export interface NodeTarget {
 
 /** Options for `Node.connect`. */
 export interface ConnectOptions extends NodeTarget, Credentials {}
-
-/** The backoff is capped so that the channel reconnects within a second, even after a long outage. */
-const CHANNEL_OPTIONS = {
-  'grpc.initial_reconnect_backoff_ms': 50,
-  'grpc.max_reconnect_backoff_ms': 1_000,
-  'grpc.enable_http_proxy': 0,
-  ...KEEP_ALIVE,
-};
 
 /**
  * Connects to a node's UIPort, or to a named node through its network server. Returns without waiting for the
@@ -89,14 +81,6 @@ export function connectToService<Service extends CompatServiceDefinition>(
 ) {
   const { channel, metadata } = openChannel(address, credentials);
   return { client: createClient(service, channel, metadata, errorMiddleware), close: () => channel.close() };
-}
-
-function openChannel(
-  address: string,
-  credentials: Credentials,
-): { readonly channel: Channel; readonly metadata: GrpcCredentials['metadata'] } {
-  const { channel, options, metadata } = toGrpcCredentials(credentials);
-  return { channel: createChannel(address, channel, { ...CHANNEL_OPTIONS, ...options }), metadata };
 }
 
 /** Returns the routing metadata for a node. Names are percent-encoded because gRPC metadata must be ASCII. */

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
 import { Status } from 'nice-grpc-common';
 import { PeersterError } from './errors.js';
+import { KEEP_ALIVE } from './timeouts.js';
 
 /** Credentials for a node or a network server. */
 export interface Credentials {
@@ -34,9 +35,6 @@ export interface GrpcCredentials {
  * reached through a tunnel or a container port mapping.
  */
 const SERVER_NAME = 'peerster';
-
-/** Detects a hung or unreachable server within 30 s, while tolerating a server that is busy for up to 20 s. */
-export const KEEP_ALIVE = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 20_000 };
 
 const COPY_ADVICE = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory";
 

@@ -50,10 +50,7 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
   const request = { network, nodes: { names: [name] } };
   return {
     kill: (options) => rpc.crashNodes(request, options),
-    restart: async (options) => {
-      await rpc.crashNodes(request, options); // Crash the node first, because RestartNodes skips running nodes.
-      return (await restartNodes(rpc, request, options))[0]?.gossipAddress;
-    },
+    restart: async (options) => (await restartNodes(rpc, { ...request, crashFirst: true }, options))[0]?.gossipAddress,
     pause: (options) => rpc.pauseNodes(request, options),
     resume: (options) => rpc.resumeNodes(request, options),
   };
@@ -65,7 +62,7 @@ export function networkLifecycle(rpc: NetworkServiceClient, network: string, nam
  */
 export async function restartNodes(
   rpc: NetworkServiceClient,
-  request: { readonly network: string; readonly nodes: DeepPartial<NodeSelection> },
+  request: { readonly network: string; readonly nodes: DeepPartial<NodeSelection>; readonly crashFirst?: boolean },
   { keepMemory = false, ...options }: RestartOptions,
 ): Promise<readonly NetworkNode[]> {
   const memory = keepMemory ? NodeMemory.NODE_MEMORY_KEPT : NodeMemory.NODE_MEMORY_LOST;

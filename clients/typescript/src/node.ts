@@ -414,7 +414,7 @@ export class Node implements AsyncDisposable {
    * case `gossipAddress` is updated.
    *
    * @throws {PeersterError} `UNSUPPORTED` for a standalone node that this client did not start, or if the node does not
-   *   support `keepMemory`.
+   *   support `keepMemory`. A running node then keeps running.
    */
   async restart(options: RestartOptions = {}): Promise<void> {
     this.identity.gossipAddress = (await this.lifecycle.restart(options)) || this.identity.gossipAddress;

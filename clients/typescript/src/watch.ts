@@ -20,6 +20,7 @@ import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
 import { asTransientError, PeersterError } from './errors.js';
 import { withMessageInspect } from './inspect.js';
+import { MAX_BACKOFF_MS, MIN_BACKOFF_MS, RESPONSE_TIMEOUT_MS, RESUBSCRIBE_TIMEOUT_MS } from './timeouts.js';
 
 /** Options for `Node.watch`, `Node.subscribe` and `Network.watch`. */
 export interface WatchOptions {
@@ -52,10 +53,6 @@ interface InternalWatchOptions extends WatchOptions {
   readonly readStarted?: Promise<void> | undefined;
 }
 
-const MIN_BACKOFF_MS = 50;
-const MAX_BACKOFF_MS = 1_000;
-/** Maximum wait for a stream's first response. A call can hang if the server exits at the moment of the call. */
-const RESPONSE_TIMEOUT_MS = 10_000;
 /** Longest delay that `setTimeout` supports. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
@@ -164,9 +161,10 @@ async function* openStream(
 /** Returns the maximum wait for a stream's first response, and the error to throw when that wait expires. */
 function subscribeTimeout(
   { hasSubscribed, isVirtual }: WatchState,
-  timeout = RESPONSE_TIMEOUT_MS,
+  timeout = RESUBSCRIBE_TIMEOUT_MS,
 ): [ms: number, error: PeersterError] {
-  const ms = hasSubscribed && !isVirtual ? Math.min(timeout, RESPONSE_TIMEOUT_MS) : RESPONSE_TIMEOUT_MS;
+  const resubscribeMs = isVirtual ? RESUBSCRIBE_TIMEOUT_MS : Math.min(timeout, RESUBSCRIBE_TIMEOUT_MS);
+  const ms = hasSubscribed ? resubscribeMs : RESPONSE_TIMEOUT_MS;
   return [ms, new PeersterError(Status.UNAVAILABLE, '', `the server did not respond within ${ms} ms`)];
 }
 

@@ -12,8 +12,8 @@ import type { ConnectionLimit } from './connection-limit.js';
 const HTTP2_PREFIX = 'PRI';
 /** First byte of every TLS connection, the content type of a handshake record. */
 const TLS_PREFIX = '\x16';
-/** Maximum time to wait for the first bytes of a new connection, in milliseconds. */
-const DETECTION_TIMEOUT_MS = 10_000;
+/** Maximum wait for the first bytes of a new connection, in milliseconds. It equals the clients' connect timeout. */
+const DETECTION_TIMEOUT_MS = 20_000;
 
 type Accept = (this: Server, socket: Socket) => void;
 

@@ -5,8 +5,8 @@ import { createServer, type Server } from 'node:tls';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import type { CertificateDirectory } from './certificate-directory.js';
 
-/** Maximum duration of a TLS handshake, in milliseconds. */
-const HANDSHAKE_TIMEOUT_MS = 10_000;
+/** Maximum duration of a TLS handshake, in milliseconds. It equals the connect timeout of the clients. */
+const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** Minimum interval between checks for renewed certificates, in milliseconds. A new connection triggers the check. */
 const RELOAD_INTERVAL_MS = 10_000;
 

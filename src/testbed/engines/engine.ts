@@ -73,6 +73,8 @@ export interface Engine {
   remove(node: number): Promise<void>;
   crash(node: number): Promise<void>;
   restart(node: number, memory: RestartMemory): Promise<void>;
+  /** Throws UNSUPPORTED if the node cannot keep its in-memory state across a crash and a restart. */
+  checkCanKeepState(node: number): void;
   /**
    * Suspends a node but keeps its socket open. Incoming datagrams are buffered, and dropped when the buffer is full.
    */

@@ -88,7 +88,7 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
       change(request, (hosted) => addNodes(hosted, request.nodes, programPolicyForCall(call, hosted.programs))),
     removeNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'remove', request.nodes)),
     crashNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'crash', request.nodes)),
-    restartNodes: (request) => change(request, (hosted) => restartNodes(hosted, request.nodes, request.memory)),
+    restartNodes: (request) => change(request, (hosted) => restartNodes(hosted, request)),
     pauseNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'pause', request.nodes)),
     resumeNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'resume', request.nodes)),
     addLinks: (request) => change(request, (hosted) => addLinks(hosted, request.links)),

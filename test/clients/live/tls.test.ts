@@ -175,3 +175,14 @@ test('a watch over TLS resumes after lost connections and fails on an untrusted 
   proxy.disconnectAll();
   await expect(watch.next()).rejects.toMatchObject({ reason: 'UNTRUSTED_SERVER' });
 });
+
+test('the client completes a TLS handshake that takes longer than the maximum backoff', async () => {
+  const proxy = new TcpProxy(address);
+  proxy.delayMs = 1_200;
+  const node = Node.connect(await proxy.start(), { tls: directory });
+  cleanups.push(
+    () => proxy.close(),
+    () => node.close(),
+  );
+  expect((await node.info()).name).toBe('alice');
+});

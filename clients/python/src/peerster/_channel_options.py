@@ -1,4 +1,4 @@
-"""gRPC channel options for reconnection, keepalive and TLS."""
+"""gRPC channel options for reconnection, keepalive and TLS. See "Timeouts" in clients/README.md."""
 
 import os
 
@@ -10,8 +10,8 @@ os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "200")
 OPTIONS = (
     # Reconnect quickly so that watches resume promptly. The default backoff grows to two minutes.
     ("grpc.initial_reconnect_backoff_ms", 50),
-    # Despite its name, this option is the timeout of one connection attempt, which is slow on a busy machine.
-    ("grpc.min_reconnect_backoff_ms", 10_000),
+    # Despite its name, this option is the timeout of one connection attempt, including the handshakes.
+    ("grpc.min_reconnect_backoff_ms", 20_000),
     ("grpc.max_reconnect_backoff_ms", 1_000),
     ("grpc.max_receive_message_length", 64 << 20),
     # Ignore $http_proxy, as the other Peerster clients do.

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from peerster.v1 import node_pb2 as pb
 
-INITIAL_BACKOFF_SECONDS = 0.01
+INITIAL_BACKOFF_SECONDS = 0.05
 MAX_BACKOFF_SECONDS = 1.0
 
 

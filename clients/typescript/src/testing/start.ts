@@ -12,10 +12,10 @@ import { Network } from '../network.js';
 import type { NetworkOptions } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
 import type { CallOptions } from '../options.js';
+import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
 import { MAX_LINES_SHOWN } from './describe-failure.js';
 import { makeDirectory, Program, type ReadyLine } from './program.js';
 
-const RECONNECT_TIMEOUT_MS = 10_000;
 const RECONNECT_INTERVAL_MS = 20;
 
 /** Options for {@link startNode}. */
@@ -120,7 +120,7 @@ function processLifecycle(program: Program, argv: readonly string[], rpc: NodeSe
 
 /** Waits until the channel has reconnected. gRPC fails calls immediately while it backs off after a lost connection. */
 async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): Promise<void> {
-  const deadline = Date.now() + RECONNECT_TIMEOUT_MS;
+  const deadline = Date.now() + RESPONSE_TIMEOUT_MS;
   for (;;) {
     try {
       await rpc.getNode({}, options);

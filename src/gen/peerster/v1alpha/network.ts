@@ -1395,6 +1395,11 @@ export interface RestartNodesRequest {
     | undefined;
   /** Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST on every engine. */
   memory: NodeMemory;
+  /**
+   * Optional. If true, selected nodes that are up or paused are crashed and then restarted. Unlike a separate call to
+   * CrashNodes, this leaves the nodes running if the restart is rejected. A retry restarts the nodes again.
+   */
+  crashFirst: boolean;
 }
 
 /** Response message for NetworkService.RestartNodes. */
@@ -7472,7 +7477,7 @@ export const CrashNodesResponse: MessageFns<CrashNodesResponse> = {
 };
 
 function createBaseRestartNodesRequest(): RestartNodesRequest {
-  return { network: "", nodes: undefined, memory: 0 };
+  return { network: "", nodes: undefined, memory: 0, crashFirst: false };
 }
 
 export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
@@ -7485,6 +7490,9 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
     }
     if (message.memory !== 0) {
       writer.uint32(24).int32(message.memory);
+    }
+    if (message.crashFirst !== false) {
+      writer.uint32(32).bool(message.crashFirst);
     }
     return writer;
   },
@@ -7526,6 +7534,14 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
             message.memory = reader.int32() as any;
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.crashFirst = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7543,6 +7559,11 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       nodes: isSet(object.nodes) ? NodeSelection.fromJSON(object.nodes) : undefined,
       memory: isSet(object.memory) ? nodeMemoryFromJSON(object.memory) : 0,
+      crashFirst: isSet(object.crashFirst)
+        ? globalThis.Boolean(object.crashFirst)
+        : isSet(object.crash_first)
+        ? globalThis.Boolean(object.crash_first)
+        : false,
     };
   },
 
@@ -7557,6 +7578,9 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
     if (message.memory !== 0) {
       obj.memory = nodeMemoryToJSON(message.memory);
     }
+    if (message.crashFirst !== false) {
+      obj.crashFirst = message.crashFirst;
+    }
     return obj;
   },
 
@@ -7570,6 +7594,7 @@ export const RestartNodesRequest: MessageFns<RestartNodesRequest> = {
       ? NodeSelection.fromPartial(object.nodes)
       : undefined;
     message.memory = object.memory ?? 0;
+    message.crashFirst = object.crashFirst ?? false;
     return message;
   },
 };
@@ -15888,12 +15913,14 @@ export const NetworkServiceDefinition = {
     /**
      * Restarts nodes that have crashed.
      *
-     * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+     * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+     * set.
      *
      * Errors:
      *
-     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-     * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+     * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+     *   as a process. No node is changed.
      */
     restartNodes: {
       name: "RestartNodes",
@@ -16286,12 +16313,14 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
    * Restarts nodes that have crashed.
    *
-   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+   * set.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-   * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+   * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+   *   as a process. No node is changed.
    */
   restartNodes(
     request: RestartNodesRequest,
@@ -16576,12 +16605,14 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   /**
    * Restarts nodes that have crashed.
    *
-   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+   * set.
    *
    * Errors:
    *
-   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-   * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+   * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+   *   as a process. No node is changed.
    */
   restartNodes(
     request: DeepPartial<RestartNodesRequest>,

@@ -130,11 +130,14 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.reportChange(index, 'crashed');
   }
 
+  checkCanKeepState(index: number): void {
+    if (this.externalNode(index) !== undefined) throw cannotKeepStateError(this.names[index] as string);
+  }
+
   async restart(index: number, requested: RestartMemory): Promise<void> {
     // A node that exited because its disk failed has already lost its in-memory state.
     const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested;
-    if (memory === 'kept' && this.externalNode(index) !== undefined)
-      throw cannotKeepStateError(this.names[index] as string);
+    if (memory === 'kept') this.checkCanKeepState(index);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
     if (memory === 'kept') this.resumeWithMemory(index, 'restarted');

@@ -183,6 +183,11 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     });
   }
 
+  checkCanKeepState(node: number): void {
+    const { instance, scenarioNode } = this.slots[node] as NodeSlot;
+    if (instance?.recover === undefined) throw cannotKeepStateError(scenarioNode.name);
+  }
+
   restart(node: number, memory: RestartMemory): Promise<void> {
     return this.command([node], async (slot) => {
       slot.checkState('down');
@@ -388,8 +393,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   private async recover(node: number, slot: NodeSlot): Promise<void> {
     const instance = slot.instance as NodeInstance;
-    if (instance.recover === undefined) throw cannotKeepStateError(slot.scenarioNode.name);
-    await instance.recover();
+    this.checkCanKeepState(node);
+    await instance.recover?.();
     await this.attach(node, instance);
     await slot.resume(instance);
   }

@@ -140,17 +140,25 @@ function namesOf({ names }: Engine, nodes: readonly number[]): string[] {
   return nodes.map((node) => names[node] as string);
 }
 
-/** Restarts crashed nodes. Throws the same errors as `applyNodeCommand`. */
+/**
+ * Restarts crashed nodes, and also running nodes if `crashFirst` is set. Throws UNSUPPORTED or the errors of
+ * `applyNodeCommand` before changing any node.
+ */
 export function restartNodes(
   hosted: HostedNetwork,
-  selection: api.NodeSelection | undefined,
-  memory: api.NodeMemory,
+  { nodes: selection, memory, crashFirst }: api.RestartNodesRequest,
 ): Promise<api.AddNodesResponse> {
   return hosted.runExclusively(async () => {
     const { engine } = hosted;
-    const { selected, changing } = selectToChange(hosted, selection, RESTART);
+    const transition: Transition = crashFirst ? { ...RESTART, from: ['up', 'paused', 'down'] } : RESTART;
+    const { selected } = selectToChange(hosted, selection, transition);
+    const changing = selected.filter((node) => transition.from.includes(engine.state(node)));
     // By default, nodes lose their state, because that is the only kind of restart that all engines support.
     const memoryKind = readRestartMemory(memory, 'lost');
+    if (memoryKind === 'kept') for (const node of changing) engine.checkCanKeepState(node);
+    const running = changing.filter((node) => engine.state(node) !== 'down');
+    await Promise.all(running.map((node) => engine.crash(node)));
+    if (running.length > 0) hosted.commands.add(toTimelineCommand({ do: 'crash', nodes: namesOf(engine, running) }));
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
     if (changing.length > 0)
       hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));

@@ -496,12 +496,12 @@ class Node:
 
         Raises:
             PeersterError: UNSUPPORTED if the node is neither part of a network nor started by ``Node.start``, or if it
-                cannot keep its memory; NOT_STARTED if the new process does not become ready. If the engine rejects
-                ``keep_memory``, the node stays down.
+                cannot keep its memory; NOT_STARTED if the new process does not become ready. If ``keep_memory`` is
+                rejected, a running node keeps running.
         """
         if self._network_name is not None:
-            await self.kill()
             request = to.restart(self._network_name, to.nodes(self), keep_memory)
+            request.crash_first = True
             for node in (await self._call(network_stub(self._channel).RestartNodes, request)).nodes:
                 self._gossip_address = node.gossip_address
             return

@@ -281,12 +281,14 @@ class NetworkServiceServicer(object):
     def RestartNodes(self, request, context):
         """Restarts nodes that have crashed.
 
-        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+        set.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-        - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+        - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+        as a process. No node is changed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -144,12 +144,14 @@ class NetworkServiceStub:
     ]
     """Restarts nodes that have crashed.
 
-    By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+    By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+    set.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-    - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+    - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+    - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+      as a process. No node is changed.
     """
 
     PauseNodes: grpc.UnaryUnaryMultiCallable[
@@ -476,12 +478,14 @@ class NetworkServiceAsyncStub:
     ]
     """Restarts nodes that have crashed.
 
-    By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+    By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+    set.
 
     Errors:
 
-    - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-    - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+    - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+    - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+      as a process. No node is changed.
     """
 
     PauseNodes: grpc.aio.UnaryUnaryMultiCallable[
@@ -828,12 +832,14 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
     ) -> typing.Union[peerster.v1alpha.network_pb2.RestartNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RestartNodesResponse]]:
         """Restarts nodes that have crashed.
 
-        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected unless `crash_first` is
+        set.
 
         Errors:
 
-        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
-        - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused and `crash_first` is not set. Use ResumeNodes.
+        - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+          as a process. No node is changed.
         """
 
     @abc.abstractmethod
