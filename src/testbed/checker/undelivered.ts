@@ -169,7 +169,8 @@ export class UnicastDiagnoser {
     // A packet that has returned to a node once may be on a detour. It has looped if it stops or returns again.
     if (loopStart >= 0 && (hasEnded || new Set(path).size < path.length - 1)) {
       const loop = path.slice(loopStart, path.indexOf(path[loopStart] as string, loopStart + 1) + 1);
-      return { status: 'routing-loop', path, cause: `the routes to ${destination} form a loop (${formatPath(loop)})` };
+      const cause = `the routes to ${destination} formed a loop (${formatPath(loop)})`;
+      return this.withObstacle({ status: 'routing-loop', path, cause }, destination);
     }
     if (!hasEnded) return { status: 'in-flight', path: before, cause: `${subject} is in flight from ${from} to ${to}` };
     if (last.hopLimit === 0)
@@ -184,31 +185,35 @@ export class UnicastDiagnoser {
       : { ...noRoute, cause: `${noRoute.cause}; ${to} received ${subject}${corruption}` };
   }
 
-  /** Diagnoses a packet that the last node of `path` has not sent, and adds any obstacle to its destination. */
+  /** Diagnoses a packet that the last node of `path` has not sent. */
   private diagnoseNoRoute(path: readonly string[], destination: string): Diagnosis {
-    const { engine } = this;
     const name = path.at(-1) as string;
-    const [from, to] = [engine.find(name), engine.find(destination)];
-    const isExternal = from !== undefined && engine.externalNode?.(from) !== undefined;
+    const node = this.engine.find(name);
+    const isExternal = node !== undefined && this.engine.externalNode?.(node) !== undefined;
     const cause = `${name} ${isExternal ? 'sent nothing, so it probably ' : ''}had no route to ${destination}`;
-    if (from === undefined || to === undefined)
-      return { status: 'no-route', path, cause: `${cause}; the network has no such node` };
+    return this.withObstacle({ status: 'no-route', path, cause }, destination);
+  }
+
+  /** Adds to a routing failure what currently prevents the last node of the path from finding a working route. */
+  private withObstacle(diagnosis: Diagnosis, destination: string): Diagnosis {
+    const { path, cause } = diagnosis;
+    const add = (reason: string): Diagnosis => ({ ...diagnosis, cause: `${cause}; ${reason}` });
+    const name = path.at(-1) as string;
+    const [from, to] = [this.engine.find(name), this.engine.find(destination)];
+    if (from === undefined || to === undefined) return add('the network has no such node');
     const stopped = this.diagnoseStopped(destination, path) ?? this.diagnoseStopped(name, path);
-    if (stopped !== undefined) return { status: 'no-route', path, cause: `${cause}; ${stopped.cause}` };
+    if (stopped !== undefined) return add(stopped.cause);
     const between = this.obstacles.findBetween(from, to);
-    const hopLimit = this.hopLimitOf(from);
-    if (typeof between === 'number' && between > hopLimit) {
+    if (typeof between === 'number') {
+      const hopLimit = this.hopLimitOf(from);
       const reason = `the shortest path has ${between} hops, and the hopLimit setting is ${hopLimit}`;
-      return { status: 'hop-limit', path, cause: `${cause}; ${reason}` };
+      return between > hopLimit ? { ...add(reason), status: 'hop-limit' } : diagnosis;
     }
-    const obstacle = typeof between === 'number' ? undefined : between[0];
-    if (obstacle === undefined) return { status: 'no-route', path, cause };
-    const reason =
-      obstacle.kind === 'no-path' && obstacle.unavailableNodes.length === 0
-        ? 'no path connects them'
-        : formatObstacle(obstacle, (node) => this.nameOf(node));
+    const [obstacle] = between;
+    if (obstacle === undefined || (obstacle.kind === 'no-path' && obstacle.unavailableNodes.length === 0))
+      return add(`no path leads from ${name} to ${destination}`);
     const faultId = 'faults' in obstacle ? obstacle.faults[0] : undefined;
-    return { status: 'no-route', path, cause: `${cause}; ${reason}`, faultId };
+    return { ...add(formatObstacle(obstacle, (node) => this.nameOf(node))), faultId };
   }
 
   private diagnoseStopped(name: string, path: readonly string[]): Diagnosis | undefined {

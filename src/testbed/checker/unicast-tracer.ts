@@ -10,6 +10,7 @@
 // 2. The hops of a packet are unique by sender, receiver and hop limit. A retransmission replaces the hops that
 //    followed from the earlier transmission, unless that transmission reached the destination.
 
+import { setBounded } from '../../core/collections.js';
 import { toHex } from '../../core/hashing/hash.js';
 import type { DataReply, DataRequest, PrivateMessage } from '../../core/protocol/packet.js';
 import { decode } from '../../wire/codec.js';
@@ -294,6 +295,5 @@ function withHop(hops: readonly Hop[], hop: Hop): readonly Hop[] {
 /** Stores an entry as the newest one, and discards the oldest entry if the map has more than `limit` entries. */
 function setNewest<T>(map: Map<string, T>, key: string, value: T, limit: number): void {
   map.delete(key);
-  map.set(key, value);
-  if (map.size > limit) map.delete(map.keys().next().value as string);
+  setBounded(map, key, value, limit);
 }
