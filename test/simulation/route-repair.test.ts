@@ -3,7 +3,9 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import type { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
+import { isEqual, seededBytes } from '../support/bytes.js';
 import { linksBetween } from '../support/graphs.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { Simulator } from '../support/simulator.js';
@@ -151,6 +153,20 @@ describe('route repair', () => {
     const search = network.act(0, ({ services }) => services.searches.start(['song'], 16));
     network.run(1_900);
     expect(search.fullMatchCount).toBe(1);
+  });
+
+  test('a download from a node that has published nothing survives the loss of a relay', () => {
+    const network = open(6, ring(6));
+    network.run(1_000);
+    const bytes = seededBytes(2_000_000, 1);
+    const disk = (node: number) => network.network.fileDisk(node) as MemoryDisk;
+    const { metahash } = network.act(2, ({ files }) => files.share(disk(2).index('file', bytes)));
+    const download = network.act(0, ({ files }) => files.download(metahash, 'file', ['n3']));
+    network.runUntil(() => network.counters.byKind.data_reply.packetsOut > 20, 10_000);
+    network.stopNode(1);
+    expect(download.hasEnded).toBe(false);
+    network.run(20_000);
+    expect(isEqual(disk(0).results.get('file'), bytes)).toBe(true);
   });
 
   test('neighbors learn their names from anti-entropy, also after a restart', () => {

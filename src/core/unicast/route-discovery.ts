@@ -9,17 +9,27 @@
 // it. A request therefore cannot redirect the traffic of other nodes, and no sequence numbers have to survive restarts.
 //
 // Invariants:
-// 1. A path has no loops, because a node sets its downstream neighbor once, and only after that neighbor has set its own.
+// 1. A path has no loops, because a node sets its downstream neighbor once, after that neighbor has set its own.
 // 2. A path is no longer than the hop limit of its request.
 
-import { setBounded } from '../collections.js';
-import { fullStatusFor, type NodeComponents } from '../dissemination/dissemination.js';
+import { EMPTY, setBounded } from '../collections.js';
+import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
-import type { Peer } from '../protocol/context.js';
+import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, type RouteReply, type RouteRequest, routeReply, routeRequest } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
+import type { Settings } from '../protocol/settings.js';
+import type { LocalVersionVector } from '../rumors/version-vector.js';
+
+/** The components of a node that route discovery and route repair depend on. */
+export interface RoutingComponents {
+  readonly context: Context;
+  readonly settings: Settings;
+  readonly peers: Peers;
+  readonly vector: LocalVersionVector;
+}
 
 /** This node's part in one route request. */
 interface Path {
@@ -46,7 +56,7 @@ export class RouteDiscovery {
   /** Time of the last unanswered capability query to each peer, in milliseconds. */
   private queriedAt: Map<Peer, number> | undefined = undefined;
 
-  constructor(private readonly parts: NodeComponents) {}
+  constructor(private readonly parts: RoutingComponents) {}
 
   /** Returns whether any neighbor supports route discovery or has not revealed its capabilities yet. */
   get isAvailable(): boolean {
@@ -138,8 +148,8 @@ export class RouteDiscovery {
   }
 
   /**
-   * Asks a peer for its capabilities, which anti-entropy might not reveal for many periods. Other implementations see an
-   * ordinary Status.
+   * Asks a peer for its capabilities, which anti-entropy might not reveal for many periods. Other implementations see
+   * an ordinary Status.
    */
   private queryCapabilities(peer: Peer): void {
     const { context, settings } = this.parts;
@@ -147,14 +157,14 @@ export class RouteDiscovery {
     const queriedAt = this.queriedAt.get(peer) ?? Number.NEGATIVE_INFINITY;
     if (context.now - queriedAt < settings.ackTimeout || !this.floodLimiter.tryAcquire(NO_PEER, context.now)) return;
     setBounded(this.queriedAt, peer, context.now, LIMITS.routeFloodRate);
-    const status = fullStatusFor(this.parts, peer);
+    const status = this.parts.vector.toSingleStatus(EMPTY, settings.maxStatusBytes, false);
     context.outbox.send({ ...status, capabilities: status.capabilities | Capability.query }, peer);
   }
 }
 
 /**
- * Returns whether another copy of a request can travel farther than the earlier copies. The first copy takes the fastest
- * path, which may have too many hops to reach the destination.
+ * Returns whether another copy of a request can travel farther than the earlier copies. The first copy takes the
+ * fastest path, which may have too many hops to reach the destination.
  */
 function isImprovedBy(path: Path, destination: string, hopLimit: number): boolean {
   const isOpen = path.downstream === undefined && typeof path.upstream !== 'function';

@@ -6,8 +6,8 @@
 //
 // The first Peerster node on a packet's route, normally its origin, is the packet's holder. The holder keeps a copy and
 // sends the packet with a random acknowledgment ID. Each relay records the ID. The last Peerster node on the route,
-// normally the destination, returns a RouteAck along the recorded hops. A relay returns a negative RouteAck if it has no
-// route, sees the ID a second time (a loop), or finds the hop limit exhausted. After a negative or missing
+// normally the destination, returns a RouteAck along the recorded hops. A relay returns a negative RouteAck if it has
+// no route, sees the ID a second time (a loop), or finds the hop limit exhausted. After a negative or missing
 // acknowledgment, the holder discovers a path (route-discovery.ts) and sends the packet again.
 //
 // The holder repairs the route, rather than the relay that found the fault, because the detour may have used up the hop
@@ -23,7 +23,6 @@
 //    therefore causes no retransmission.
 
 import { setBounded } from '../collections.js';
-import type { NodeComponents } from '../dissemination/dissemination.js';
 import type { PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason, RouteRepairStep } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -33,7 +32,7 @@ import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
 import { isValidName } from '../protocol/validation.js';
 import { DuplicateFilter } from './private-messages.js';
-import type { RouteDiscovery } from './route-discovery.js';
+import type { RouteDiscovery, RoutingComponents } from './route-discovery.js';
 import { Router } from './router.js';
 import type { RoutingTable } from './routing-table.js';
 
@@ -100,7 +99,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private random: Random | undefined = undefined;
 
   constructor(
-    private readonly parts: NodeComponents,
+    private readonly parts: RoutingComponents,
     private readonly routes: RoutingTable,
     private readonly discovery: RouteDiscovery,
   ) {
@@ -111,7 +110,7 @@ export class RouteRepair implements PacketRouter, Timer {
     return this.routes.nextHop(destination) !== undefined;
   }
 
-  /** Discovers a route and then calls `onEnd`, whether or not one was found. Returns false if discovery cannot start. */
+  /** Discovers a route and then calls `onEnd`, whatever the result. Returns false if discovery cannot start. */
   findRoute(destination: string, onEnd: () => void): boolean {
     const discovery = this.discover(destination, 'no-route', true);
     discovery?.onEnd.push(onEnd);

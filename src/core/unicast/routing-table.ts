@@ -108,7 +108,7 @@ export class RoutingTable {
     this.discovered?.delete(destination);
   }
 
-  /** Returns the ID of the discovered path that starts at `nextHop(destination)`, or 0 if the route is not such a path. */
+  /** Returns the ID of the discovered path that starts at `nextHop(destination)`, or 0 if there is none. */
   pathTo(destination: string): number {
     const route = this.discovered?.get(destination);
     return route !== undefined && this.neighbors.has(route.nextHop) ? route.path : 0;
