@@ -28,8 +28,8 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   searchKeywordBytes: 'refused a search whose keywords are too long (INVALID_REQUEST)',
   searchResultChunks: 'omitted search results; use more specific keywords',
   requestIdLength: 'refused a request ID that is too long (INVALID_REQUEST)',
-  queuedEvents: 'dropped events for a slow WatchEvents client, which receives the number of missed events',
-  queuedEventBytes: 'dropped events for a slow WatchEvents client, which receives the number of missed events',
+  queuedEvents: 'dropped events for a slow watcher, which receives the number of missed events',
+  queuedEventBytes: 'dropped events for a slow watcher, which receives the number of missed events',
   apiConnections:
     'refused a call because too many connections are in use (TOO_MANY_CONNECTIONS); raise --max-connections',
   spareConnections: 'closed the API connection that was idle the longest; a client may be leaking connections',
