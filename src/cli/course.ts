@@ -108,7 +108,10 @@ const formatLog: LogFormatter = (...entry) => formatLogLine({ name: 'course', fo
 
 async function start(flags: StartFlags, io: Io, limits: LimitMonitor): Promise<void> {
   const stopped = whenAborted(io.stopSignal());
-  const node = await Course2021Node.open(flags);
+  const node = await Course2021Node.open({
+    ...flags,
+    onDiagnostic: (level, message) => level === 'warn' && io.err(`warning: ${message}\n`),
+  });
   const http = createHttpProxy(node);
   const files = ['proxyaddress', 'socketaddress'].map((name) => addressFilePath(io, name));
   try {

@@ -9,6 +9,7 @@ import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategie
 import { Mongering } from '../../core/dissemination/mongering.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import type { DiagnosticReporter } from '../../node/logging/logger.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import {
@@ -19,6 +20,7 @@ import {
 } from '../../wire/json-packets.js';
 import { type DataSharingOptions, DataSharingService } from './data-sharing.js';
 import { BoundedList, formatJson, JsonSocketAdapter, messageToText, textToMessage } from './json-socket.js';
+import { COURSE_LIMITS, LimitReporter, RecentIds, WorkBudget } from './limits.js';
 
 /**
  * Options for `Course2021Node`. The property names match the command-line flags of the EPFL course's node. Durations
@@ -30,11 +32,14 @@ export interface Course2021NodeOptions extends DataSharingOptions {
   readonly heartbeat: number;
   readonly acktimeout: number;
   readonly continuemongering: number;
+  /** Called with diagnostics that are not part of the course's output, such as warnings that a limit was reached. */
+  readonly onDiagnostic?: DiagnosticReporter | undefined;
 }
 
 /**
  * Settings that make the core behave like a node of the EPFL course. The send window is large because those nodes have
- * no flow control, and a small window would stall messages behind an unreachable neighbor.
+ * no flow control, and a small window would stall messages behind an unreachable neighbor. `AddressValidator`
+ * replaces the core's amplification limit.
  */
 const COURSE_SETTINGS = {
   extensions: 0,
@@ -46,6 +51,8 @@ const COURSE_SETTINGS = {
 };
 /** Maximum timer duration that the core accepts, in milliseconds. */
 const MAX_TIMER_MS = 3_600_000;
+/** Time for which the node counts how often it has relayed a packet, in milliseconds. */
+const RELAY_WINDOW_MS = 5_000;
 
 /**
  * Matches the message types that the course's tests recognize. The tests abort if a node reports that it has processed
@@ -56,26 +63,34 @@ const KNOWN_MESSAGE_TYPES = /^(chat|rumor|status|ack|empty|private|datarequest|d
 /** A node that implements the JSON protocol that the EPFL course has used since 2021. */
 export class Course2021Node {
   readonly files: DataSharingService;
-  readonly processed = new BoundedList<JsonMessage>();
+  readonly processed: BoundedList<JsonMessage>;
   /** Callbacks that receive each packet when its message is processed. */
   readonly watchers = new Set<(packet: JsonPacket) => void>();
   /** Routing table, which maps each destination to its next hop. A neighbor is its own next hop. */
   readonly routes = new Map<string, string>();
   /** The node's address as `ip:port`, which also serves as its name. */
   readonly address: string;
+  private readonly relayed = new RecentIds(RELAY_WINDOW_MS);
+  private readonly rumorRequests = new WorkBudget(COURSE_LIMITS.rumorRequestsPerSecond);
 
   private constructor(
     /** The embedded Peerster node that disseminates rumors. */
     readonly core: UdpNode,
     readonly socket: JsonSocketAdapter,
+    readonly limits: LimitReporter,
     options: Course2021NodeOptions,
   ) {
     this.address = socket.address;
+    this.processed = new BoundedList(limits);
     this.routes.set(this.address, this.address);
     this.files = new DataSharingService(this, options);
     socket.onPacket = (packet) =>
       packet.Header.Destination === this.address ? this.process(packet) : this.relay(packet);
-    core.onEvent(new Set(['client', 'rumor', 'released']), (event) => {
+    core.onEvent(new Set(['client', 'rumor', 'released', 'dropped']), (event) => {
+      if (event.kind === 'dropped' && event.reason === 'origins-full')
+        limits.reached(event.reason, 'the table of origins is full; dropped a rumor from a new origin');
+      if (event.kind === 'dropped' && event.reason === 'out-of-window')
+        limits.reached(event.reason, 'dropped a rumor whose sequence number is too far ahead');
       if (event.kind === 'client' && event.destination === undefined) this.processText(event.text, this.address);
       if (event.kind === 'released' || (event.kind === 'rumor' && event.isNew))
         this.accept(event.rumor, formatAddress(event.from));
@@ -93,7 +108,9 @@ export class Course2021Node {
    */
   static async open(options: Course2021NodeOptions): Promise<Course2021Node> {
     let socket: JsonSocketAdapter | undefined;
+    const limits = new LimitReporter(options.onDiagnostic ?? (() => {}));
     const core = await openUdpNode({
+      onDiagnostic: options.onDiagnostic,
       gossipAddress: options.nodeaddr,
       isNamedByAddress: true,
       strategy: { ...BUILT_IN_STRATEGIES.mongering, create: (parts) => new Mongering(parts, undefined, true) },
@@ -103,9 +120,9 @@ export class Course2021Node {
         ackTimeout: Math.min(options.acktimeout || MAX_TIMER_MS, MAX_TIMER_MS),
         coin: options.continuemongering,
       },
-      wrapSocket: (udp) => (socket = new JsonSocketAdapter(udp)),
+      wrapSocket: (udp) => (socket = new JsonSocketAdapter(udp, limits)),
     });
-    return new Course2021Node(core, socket as unknown as JsonSocketAdapter, options);
+    return new Course2021Node(core, socket as unknown as JsonSocketAdapter, limits, options);
   }
 
   get neighbors(): readonly string[] {
@@ -122,10 +139,13 @@ export class Course2021Node {
 
   /**
    * Sets the next hop for a destination. An empty `nextHop` removes the route. Throws INVALID_ADDRESS if the
-   * destination is invalid.
+   * destination or the next hop is invalid.
    */
   async setRoute(destination: string, nextHop: string): Promise<void> {
     const peer = await this.core.resolve(destination);
+    if (nextHop !== '') this.socket.validator.trust(nextHop);
+    // The core sends to the resolved address of a neighbor that is given by host name.
+    if (nextHop === destination) this.socket.validator.trust(formatAddress(peer));
     if (nextHop === '') this.routes.delete(destination);
     else this.routes.set(destination, nextHop);
     this.core.command((node) => (destination === nextHop ? void node.addPeer(peer) : void node.removePeer(peer)));
@@ -180,6 +200,11 @@ export class Course2021Node {
     // them to be forwarded, because decrementing an unsigned 0 in Go wraps around to 2^64 - 1.
     const left = Header.TTL === undefined ? undefined : BigInt(formatJson(Header.TTL));
     if (nextHop === undefined || (left === 0n && Header.RelayedBy !== Header.Source)) return;
+    // The TTL cannot stop a routing loop, because the sender chooses it and nodes have ignored it since 2023.
+    const count = this.relayed.add(Header.PacketID);
+    if (count === undefined) return this.limits.reached('recentIds', 'relaying too many packets; dropped a packet');
+    if (count > COURSE_LIMITS.relaysPerPacket)
+      return this.limits.reached('relaysPerPacket', 'dropped a packet that is in a routing loop');
     const TTL = left === undefined ? {} : { TTL: BigInt.asUintN(64, left - 1n) };
     this.socket.sendPacket({ Header: { ...Header, ...TTL, RelayedBy: this.address }, Msg }, nextHop);
   }
@@ -198,19 +223,22 @@ export class Course2021Node {
   /** Converts a rumor's payload to a message and processes the message as if `source` had sent it directly. */
   private processText(text: string, source: string): void {
     const Header = { PacketID: '', Timestamp: 0, Source: source, RelayedBy: source, Destination: this.address };
-    this.process({ Header, Msg: textToMessage(text) });
+    this.process({ Header, Msg: textToMessage(text) }, source !== this.address);
   }
 
   /**
    * Processes a packet's message. If the message is a private message for this node, the wrapped message is processed
    * too.
    */
-  private process(packet: JsonPacket): void {
+  private process(packet: JsonPacket, isRemoteRumor = false): void {
     const { Header, Msg } = packet;
     if (KNOWN_MESSAGE_TYPES.test(Msg.Type)) this.processed.add(Msg);
     for (const watcher of this.watchers) watcher(packet);
+    const isRumorRequest = isRemoteRumor && (Msg.Type === 'datarequest' || Msg.Type === 'searchrequest');
+    if (isRumorRequest && !this.rumorRequests.trySpend(1))
+      return this.limits.reached('rumorRequestsPerSecond', 'too many rumors contain requests; ignored a request');
     this.files.process(packet);
     const inner = unwrapPrivateMessage(Msg, this.address);
-    if (inner !== undefined) this.process({ Header, Msg: inner });
+    if (inner !== undefined) this.process({ Header, Msg: inner }, isRemoteRumor);
   }
 }

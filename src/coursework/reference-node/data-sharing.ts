@@ -12,6 +12,8 @@ import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import type { JsonMessage, JsonPacket } from '../../wire/json-packets.js';
+import { checkFields } from './json-socket.js';
+import { COURSE_LIMITS, isShortString, type LimitReporter, RecentIds, WorkBudget } from './limits.js';
 
 /** File-sharing options. The property names match the command-line flags of the EPFL course's node. */
 export interface DataSharingOptions {
@@ -31,6 +33,7 @@ export interface DataSharingOptions {
 interface DataSharingHost {
   readonly address: string;
   readonly neighbors: readonly string[];
+  readonly limits: LimitReporter;
   /**
    * Sends a message to one node. `nextHop` defaults to the routing table's entry. Throws NO_ROUTE if there is no entry.
    */
@@ -80,7 +83,11 @@ export class DataSharingService {
    */
   private readonly replies = new EventEmitter().setMaxListeners(0);
   /** IDs of the requests that arrived within the last `DUPLICATE_WINDOW_MS`. */
-  private readonly recent = new Set<string>();
+  private readonly recent = new RecentIds(DUPLICATE_WINDOW_MS);
+  /** Maps the request ID of each of the node's latest searches to the number of files that it may still accept. */
+  private readonly searches = new Map<string, number>();
+  private readonly searchTime = new WorkBudget(COURSE_LIMITS.searchMsPerSecond);
+  private catalogEntries = 0;
 
   constructor(
     private readonly host: DataSharingHost,
@@ -123,7 +130,8 @@ export class DataSharingService {
    * @throws PeersterError with code INVALID_REQUEST if the name cannot be stored in the storage directory.
    */
   tag(name: string, metahash: string): void {
-    this.names.set(name, Buffer.from(metahash));
+    // Avoid Node's buffer pool, because each small buffer would keep 8 KiB of unrelated data in memory.
+    this.names.set(name, Buffer.alloc(Buffer.byteLength(metahash), metahash));
   }
 
   /** Returns the metahash for a file name, or an empty string if the name is unknown. */
@@ -133,18 +141,20 @@ export class DataSharingService {
 
   /** Records in the catalog that a remote node has the data for `key`. */
   addToCatalog(key: string, node: string): void {
-    if (node === this.host.address) return;
+    if (node === this.host.address || this.catalog.get(key)?.has(node) === true) return;
+    if (this.catalogEntries >= COURSE_LIMITS.catalogEntries) this.shrinkCatalog();
     this.catalog.set(key, (this.catalog.get(key) ?? new Set()).add(node));
+    this.catalogEntries++;
   }
 
   /**
    * Searches this node and up to `budget` other nodes for `timeout` milliseconds, and returns all file names that match
    * `pattern`.
    *
-   * @throws PeersterError with code INVALID_REQUEST if the pattern is not a valid regular expression.
+   * @throws PeersterError with code INVALID_REQUEST if the pattern is invalid or too large.
    */
   async searchAll(pattern: string, budget: number, timeout: number): Promise<readonly string[]> {
-    const names = new Set(this.findLocalFiles(pattern).map(({ Name }) => Name));
+    const names = new Set(this.findLocalNames(compile(pattern)));
     for await (const { Name } of this.search(pattern, budget, timeout)) names.add(Name);
     return [...names];
   }
@@ -156,24 +166,35 @@ export class DataSharingService {
    * each later round multiplies the budget by `Factor`.
    *
    * @returns The name of the first such file, or an empty string if none is found.
-   * @throws PeersterError with code INVALID_REQUEST if the pattern is not a valid regular expression.
+   * @throws PeersterError with code INVALID_REQUEST if the pattern is invalid or too large.
    */
   async searchFirst(pattern: string, { Initial, Factor, Retry }: SearchBudgets, timeout: number): Promise<string> {
-    const own = this.findLocalFiles(pattern).find(hasAllChunks);
-    if (own !== undefined) return own.Name;
+    const own = [...this.findLocalNames(compile(pattern))].find((name) => hasAllChunks(this.describe(name)));
+    if (own !== undefined) return own;
     for (let round = 0; round < Retry; round++)
       for await (const file of this.search(pattern, Initial * Factor ** round, timeout))
         if (hasAllChunks(file)) return file.Name;
     return '';
   }
 
+  /** Handles a file-sharing message and ignores any other message. Throws if the message is malformed. */
   process({ Header, Msg }: JsonPacket): void {
     const payload = Msg.Payload as unknown as Payload;
     if (Msg.Type === 'datarequest') this.handleDataRequest(payload, Header.Source);
     if (Msg.Type === 'datareply')
-      this.replies.emit(`${payload.Key} ${Header.Source}`, Buffer.from(payload.Value ?? '', 'base64'));
+      this.replies.emit(`data ${payload.Key} ${Header.Source}`, decodeBase64(payload.Value ?? ''));
     if (Msg.Type === 'searchrequest') this.handleSearchRequest(payload, Header);
     if (Msg.Type === 'searchreply') this.handleSearchReply(payload, Header.Source);
+  }
+
+  /** Evicts the oldest keys until a quarter of the catalog is free. */
+  private shrinkCatalog(): void {
+    for (const [key, nodes] of this.catalog) {
+      if (this.catalogEntries <= 0.75 * COURSE_LIMITS.catalogEntries) break;
+      this.catalog.delete(key);
+      this.catalogEntries -= nodes.size;
+    }
+    this.host.limits.reached('catalogEntries', 'the catalog is full; evicted its oldest keys');
   }
 
   private add(block: Uint8Array): string {
@@ -191,15 +212,12 @@ export class DataSharingService {
       throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}; search for the file first`);
     // The request throws if there is no route to the source. Treat that as a missing response.
     const block = await this.request(key, source).catch(() => undefined);
-    // In 2021 and 2022, the metahash was the hash of the concatenated binary chunk hashes, so accept that form too.
-    if (
-      block !== undefined &&
-      (hashBlock(block) === key || hashBlock(Buffer.from(parseMetafile(block).join(''), 'hex')) === key)
-    ) {
+    if (block !== undefined && (hashBlock(block) === key || hashMetafile2021(block) === key)) {
       this.blobs.set(key, block);
       return block;
     }
-    this.catalog.get(key)?.delete(source);
+    if (this.catalog.get(key)?.delete(source) === true) this.catalogEntries--;
+    if (this.catalog.get(key)?.size === 0) this.catalog.delete(key);
     throw new PeersterError(
       'UNKNOWN_FILE',
       `cannot download ${key} from ${source}: ${block === undefined ? 'no response' : 'the node does not have the data'}`,
@@ -214,7 +232,7 @@ export class DataSharingService {
     const { backoffinitial, backofffactor, backoffretry } = this.options;
     for (let attempt = 0; attempt <= backoffretry; attempt++) {
       this.host.unicast(source, { Type: 'datarequest', Payload: { RequestID: randomUUID(), Key } });
-      const reply = once(this.replies, `${Key} ${source}`, {
+      const reply = once(this.replies, `data ${Key} ${source}`, {
         signal: timeoutSignal(backoffinitial * backofffactor ** attempt),
       });
       const [block] = (await reply.catch(() => [])) as Buffer[]; // The promise rejects on timeout.
@@ -223,7 +241,9 @@ export class DataSharingService {
     return undefined;
   }
 
-  private handleDataRequest({ RequestID, Key }: Payload, source: string): void {
+  private handleDataRequest(request: Payload, source: string): void {
+    checkFields(request, ['RequestID', 'Key']);
+    const { RequestID, Key } = request;
     if (this.isDuplicate(RequestID)) return;
     const Value = this.blobs.get(Key)?.toString('base64') ?? null;
     try {
@@ -233,16 +253,18 @@ export class DataSharingService {
     }
   }
 
+  /** Returns whether a request has arrived recently. If there are too many requests to tell, the result is true. */
   private isDuplicate(id: string): boolean {
-    if (this.recent.has(id)) return true;
-    this.recent.add(id);
-    setTimeout(() => this.recent.delete(id), DUPLICATE_WINDOW_MS).unref();
-    return false;
+    const count = this.recent.add(id);
+    if (count === undefined) this.host.limits.reached('recentIds', 'receiving too many requests; dropped a request');
+    return count !== 1;
   }
 
   /** Sends a search request and yields the files in each reply until `timeout` milliseconds have passed. */
   private async *search(Pattern: string, Budget: number, timeout: number): AsyncGenerator<FoundFile, void> {
     const RequestID = randomUUID();
+    if (this.searches.size >= COURSE_LIMITS.searches) this.searches.delete(this.searches.keys().next().value as string);
+    this.searches.set(RequestID, COURSE_LIMITS.searchMatches);
     const replies = on(this.replies, `search ${RequestID}`, { signal: timeoutSignal(timeout) });
     this.forward({ RequestID, Origin: this.host.address, Pattern, Budget }, this.host.neighbors);
     try {
@@ -273,44 +295,102 @@ export class DataSharingService {
    * looping. Request IDs expire quickly because a later round of the same search may reuse the ID.
    */
   private handleSearchRequest(request: Payload, { Source, RelayedBy }: JsonPacket['Header']): void {
-    const others = this.host.neighbors.filter((node) => node !== RelayedBy && node !== Source);
+    checkFields(request, ['RequestID', 'Origin']);
     const { RequestID, Origin, Pattern, Budget } = request;
-    if (Budget > 1 && !this.isDuplicate(RequestID)) this.forward({ ...request, Budget: Budget - 1 }, others);
-    for (const Responses of splitIntoBatches(compile(Pattern) === undefined ? [] : this.findLocalFiles(Pattern)))
-      this.host.unicast(Origin, { Type: 'searchreply', Payload: { RequestID, Responses } }, Source);
+    const { limits } = this.host;
+    if (typeof Pattern !== 'string' || Pattern.length > COURSE_LIMITS.patternLength)
+      return limits.reached('patternLength', 'dropped a search request whose pattern is missing or too long');
+    const start = performance.now();
+    const deadline = start + this.searchTime.available;
+    if (deadline <= start) return limits.reached('searchMsPerSecond', 'too busy searching; dropped a search request');
+    try {
+      if (Budget > 1 && !this.isDuplicate(RequestID)) {
+        if (Budget > COURSE_LIMITS.searchBudget)
+          limits.reached('searchBudget', 'reduced the budget of a search request');
+        const others = this.host.neighbors.filter((node) => node !== RelayedBy && node !== Source);
+        this.forward({ RequestID, Origin, Pattern, Budget: Math.min(Budget, COURSE_LIMITS.searchBudget) - 1 }, others);
+      }
+      for (const Responses of splitIntoBatches(this.findResponses(Pattern, deadline)))
+        this.host.unicast(Origin, { Type: 'searchreply', Payload: { RequestID, Responses } }, Source);
+    } finally {
+      this.searchTime.spend(performance.now() - start);
+    }
+  }
+
+  /** Returns the files to list in response to a remote search. An invalid or oversized pattern matches no files. */
+  private findResponses(pattern: string, deadline: number): readonly FoundFile[] {
+    let expression: RE2JS;
+    try {
+      expression = compile(pattern);
+    } catch {
+      this.host.limits.reached('patternSize', 'did not search for a pattern that is invalid or too large');
+      return [];
+    }
+    const files: FoundFile[] = [];
+    let characters = 0;
+    for (const name of this.findLocalNames(expression, deadline)) {
+      const file = this.describe(name);
+      characters += JSON.stringify(file).length;
+      if (characters > COURSE_LIMITS.searchResponseChars) {
+        this.host.limits.reached('searchResponseChars', 'too many files match a search; sent a partial reply');
+        break;
+      }
+      files.push(file);
+    }
+    return files;
   }
 
   private handleSearchReply({ RequestID, Responses }: Payload, source: string): void {
-    for (const { Name, Metahash, Chunks } of Responses ?? []) {
-      if (!this.names.isValidKey(Name)) continue;
-      this.tag(Name, Metahash);
-      this.addToCatalog(Metahash, source);
-      for (const key of Chunks ?? [])
-        if (key !== null) this.addToCatalog(Buffer.from(key, 'base64').toString(), source);
+    const { limits } = this.host;
+    const remaining = this.searches.get(RequestID);
+    if (remaining === undefined) return limits.reached('searches', 'ignored a reply to an unknown search');
+    const listed = Responses ?? [];
+    if (listed.length > remaining) limits.reached('searchMatches', 'a search found too many files; ignored the rest');
+    const files = listed.slice(0, remaining);
+    this.searches.set(RequestID, remaining - files.length);
+    this.replies.emit(
+      `search ${RequestID}`,
+      files.filter((file) => this.learn(file, source)),
+    );
+  }
+
+  /** Adds a file from a search reply to the naming store and the catalog. Returns false if the entry is invalid. */
+  private learn({ Name, Metahash, Chunks }: FoundFile, source: string): boolean {
+    const chunks = (Chunks ?? []).filter((key) => key !== null).map((key) => decodeBase64(key).toString());
+    const keys = [Metahash, ...chunks];
+    if (!isShortString(Name) || !keys.every(isShortString)) {
+      this.host.limits.reached('fieldLength', 'ignored a search result whose name or key is missing or too long');
+      return false;
     }
-    this.replies.emit(`search ${RequestID}`, Responses ?? []);
+    if (!this.names.has(Name) && this.names.size >= COURSE_LIMITS.names)
+      this.host.limits.reached('names', 'the naming store is full; did not store the name of a search result');
+    else if (this.names.isValidKey(Name) && this.resolve(Name) !== Metahash) this.tag(Name, Metahash);
+    for (const key of keys) this.addToCatalog(key, source);
+    return true;
   }
 
   /**
-   * Returns the local files whose names match `pattern`. A file counts as local if this node has its metafile. Throws
-   * INVALID_REQUEST if the pattern is invalid.
+   * Yields the names of the local files that match `expression`, until `deadline` on the clock of `performance.now`. A
+   * file counts as local if this node has its metafile.
    */
-  private findLocalFiles(pattern: string): readonly FoundFile[] {
-    const expression = compile(pattern);
-    if (expression === undefined)
-      throw invalidRequest(`invalid pattern "${pattern}": must be a regular expression in Go (RE2) syntax`);
-    return [...this.names.keys()].flatMap((Name) => {
-      const Metahash = this.resolve(Name);
-      const metafile = expression.matcher(Name).find() ? this.blobs.get(Metahash) : undefined;
-      if (metafile === undefined) return [];
-      return {
-        Name,
-        Metahash,
-        Chunks: parseMetafile(metafile).map((key) =>
-          this.blobs.has(key) ? Buffer.from(key).toString('base64') : null,
-        ),
-      };
-    });
+  private *findLocalNames(expression: RE2JS, deadline = Number.POSITIVE_INFINITY): Generator<string, void> {
+    for (const name of this.names.keys()) {
+      if (!this.blobs.has(this.resolve(name))) continue;
+      if (expression.matcher(name).find()) yield name;
+      if (performance.now() > deadline)
+        return this.host.limits.reached('searchMsPerSecond', 'a search took too long; sent a partial reply');
+    }
+  }
+
+  /** Returns the search reply entry for a local file. */
+  private describe(Name: string): FoundFile {
+    const Metahash = this.resolve(Name);
+    const keys = parseMetafile(this.blobs.get(Metahash) as Buffer);
+    return {
+      Name,
+      Metahash,
+      Chunks: keys.map((key) => (this.blobs.has(key) ? Buffer.from(key).toString('base64') : null)),
+    };
   }
 }
 
@@ -321,8 +401,23 @@ function splitIntoBatches(files: readonly FoundFile[]): readonly (readonly Found
   return [...splitIntoBatches(files.slice(0, half)), ...splitIntoBatches(files.slice(half))];
 }
 
+/** Decodes a byte field. The type check matters because `Buffer.from({ length })` allocates `length` bytes. */
+function decodeBase64(text: unknown): Buffer {
+  if (typeof text !== 'string') throw invalidRequest('Value and Chunks must contain base64 strings');
+  return Buffer.from(text, 'base64');
+}
+
 function hashBlock(block: Uint8Array): string {
   return createHash('sha256').update(block).digest('hex');
+}
+
+/**
+ * Returns the metahash as defined in 2021 and 2022, which is the hash of the concatenated binary chunk hashes. Returns
+ * undefined if the block contains anything but chunk hashes, because the metahash would not cover that data.
+ */
+function hashMetafile2021(block: Uint8Array): string | undefined {
+  const keys = parseMetafile(block);
+  return keys.every((key) => /^[\da-f]{64}$/.test(key)) ? hashBlock(Buffer.from(keys.join(''), 'hex')) : undefined;
 }
 
 function parseMetafile(metafile: Uint8Array): readonly string[] {
@@ -334,13 +429,34 @@ function hasAllChunks({ Chunks }: FoundFile): boolean {
   return Chunks?.every((key) => key !== null) === true;
 }
 
-/** Compiles a regular expression in RE2 syntax. Returns undefined if the pattern is invalid. */
-function compile(pattern: string): RE2JS | undefined {
+/** Compiles a regular expression in RE2 syntax. Throws INVALID_REQUEST if the pattern is invalid or too large. */
+function compile(pattern: string): RE2JS {
+  const { patternLength, patternSize } = COURSE_LIMITS;
+  if (pattern.length > patternLength || estimateExpandedSize(pattern) > patternSize)
+    throw invalidRequest(
+      `pattern too large: use at most ${patternLength} characters, or ${patternSize} after repetitions such as {100} are expanded`,
+    );
   try {
     return RE2JS.compile(pattern);
   } catch {
-    return undefined;
+    throw invalidRequest(`invalid pattern "${pattern}": must be a regular expression in Go (RE2) syntax`);
   }
+}
+
+/**
+ * Returns an upper estimate of a pattern's length after its counted repetitions are expanded. Matching takes linear
+ * time, but compiling expands the repetitions, so the size must be checked first. A repetition that may apply to a
+ * group is assumed to repeat the whole pattern.
+ */
+function estimateExpandedSize(pattern: string): number {
+  let size = pattern.length;
+  let factor = 1;
+  for (const [, group, min, max] of pattern.matchAll(/(\)|\\E)?\{(\d+)(?:,(\d*))?\}/g)) {
+    const count = Math.max(1, Number(min), Number(max ?? 0));
+    if (group === undefined) size += count;
+    else factor *= count;
+  }
+  return size * factor;
 }
 
 /** Maximum length of a file name on common file systems, in bytes. */

@@ -4,13 +4,14 @@
 // API allows cross-origin requests from any site, because the course's GUI depends on that. The port must therefore be
 // reachable only from the local machine.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { DURATION_UNITS } from '../../core/units.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
 import type { Course2021Node } from './course-2021-node.js';
-import { formatJson, parseJson } from './json-socket.js';
+import { BoundedList, formatJson, parseJson } from './json-socket.js';
+import { COURSE_LIMITS } from './limits.js';
 
 /**
  * Handles one HTTP request. A string or byte array result is sent unchanged, undefined is sent as an empty body, and
@@ -95,9 +96,13 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
  * because the course's tests read the packet lists afterward.
  */
 export function createHttpProxy(node: Course2021Node): Server {
-  return createServer((request, response) => {
+  const server = createServer((request, response) => {
     handleRequest(node, request, response).catch(() => response.destroy()); // The client has disconnected.
   });
+  server.maxConnections = COURSE_LIMITS.httpConnections;
+  return server.on('drop', () =>
+    node.limits.reached('httpConnections', 'too many HTTP connections; refused a connection'),
+  );
 }
 
 async function handleRequest(node: Course2021Node, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -108,10 +113,18 @@ async function handleRequest(node: Course2021Node, request: IncomingMessage, res
   if (pathname === '/registry/pktnotify' && request.method === 'GET') return streamPackets(node, request, response);
   if (method === undefined)
     return void response.writeHead(request.method === 'OPTIONS' ? 200 : methods === undefined ? 502 : 405).end();
-  const body = await buffer(request);
+  const limit = pathname === '/datasharing/upload' ? 'uploadBytes' : 'requestBytes';
+  const body = await readBody(request, COURSE_LIMITS[limit]);
+  if (body === undefined) {
+    node.limits.reached(limit, `refused an oversized request for ${pathname}`);
+    return void response.writeHead(400).end(`request body too large: must be at most ${COURSE_LIMITS[limit]} bytes`);
+  }
   try {
     const result = await method(node, searchParams, body);
     if (result === undefined || typeof result === 'string' || result instanceof Uint8Array) response.end(result);
+    else if (result instanceof BoundedList)
+      // The pipeline fails only if the client disconnects.
+      await pipeline(formatList([...result]), response.setHeader('Content-Type', 'application/json')).catch(() => {});
     else response.setHeader('Content-Type', 'application/json').end(formatJson(result));
   } catch (error) {
     if (error instanceof PeersterError) response.writeHead(400).end(error.message);
@@ -126,10 +139,34 @@ async function handleRequest(node: Course2021Node, request: IncomingMessage, res
   }
 }
 
-/** Streams each packet that the node processes to the client as a server-sent event. */
-function streamPackets({ watchers }: Course2021Node, request: IncomingMessage, response: ServerResponse): void {
+/** Reads a request body. If the body exceeds `maxBytes`, discards it and returns undefined. */
+async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer | undefined> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    if (size <= maxBytes) chunks.push(chunk);
+  }
+  return size <= maxBytes ? Buffer.concat(chunks) : undefined;
+}
+
+/** Formats a JSON array piece by piece, because the whole text can be several times as large as the items. */
+function* formatList(items: readonly unknown[]): Generator<string, void> {
+  yield '[';
+  for (const [at, item] of items.entries()) yield (at === 0 ? '' : ',') + formatJson(item);
+  yield ']';
+}
+
+/** Streams each packet that the node processes to the client as a server-sent event. Disconnects a slow client. */
+function streamPackets({ watchers, limits }: Course2021Node, request: IncomingMessage, response: ServerResponse): void {
   response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' }).flushHeaders();
-  const write = (packet: object): void => void response.write(`data: ${formatJson(packet)}\n\n`);
+  const write = (packet: object): void => {
+    if (response.writableLength <= COURSE_LIMITS.queuedNotificationBytes)
+      return void response.write(Buffer.from(`data: ${formatJson(packet)}\n\n`));
+    limits.reached('queuedNotificationBytes', 'disconnected a client of /registry/pktnotify that reads too slowly');
+    watchers.delete(write);
+    response.destroy();
+  };
   watchers.add(write);
   request.on('close', () => watchers.delete(write));
 }

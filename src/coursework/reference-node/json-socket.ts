@@ -14,8 +14,10 @@
 import { randomUUID } from 'node:crypto';
 import { LosslessNumber, parse, stringify } from 'lossless-json';
 import { formatAddress } from '../../core/protocol/address.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { type Packet, privateMessage, rumor, status, want } from '../../core/protocol/packet.js';
-import { parseAddress } from '../../node/udp/addresses/address.js';
+import { processMemory } from '../../node/process-memory.js';
+import { isUnspecified, parseAddress } from '../../node/udp/addresses/address.js';
 import { createPeer, type UdpPeer } from '../../node/udp/addresses/address-book.js';
 import type { DatagramTransport, OnDatagram, UdpSocket } from '../../node/udp/udp-socket.js';
 import { decode, encode } from '../../wire/codec.js';
@@ -27,11 +29,30 @@ import {
   parseJsonPacket,
   unwrapPrivateMessage,
 } from '../../wire/json-packets.js';
+import { AddressValidator } from './address-validator.js';
+import { COURSE_LIMITS, isShortString, type LimitReporter, WorkBudget } from './limits.js';
 
 /** Initial TTL of outgoing packets. Until 2023, nodes decremented the TTL at each hop. */
 const INITIAL_TTL = 64;
-/** Total size of the items, in characters of JSON, that a `BoundedList` accumulates before it evicts older items. */
-const GENERATION_SIZE_CHARS = 25_000_000;
+/** Time for which a packet waits until the amplification limit allows it, in milliseconds. */
+const HOLD_MS = 2_000;
+/** First byte of a Status in the core's encoding: the tag of field 3 of GossipPacket. */
+const STATUS_TAG = 0x1a;
+/** Approximate memory use of a parsed JSON value or object key, excluding its contents, in bytes. */
+const VALUE_OVERHEAD_BYTES = 64;
+/** Minimum length of a string that V8 may represent as a concatenation or as a slice of another string. */
+const MIN_INDIRECT_STRING_LENGTH = 13;
+
+/** An outgoing packet that exceeds the amplification limit. */
+interface HeldPacket {
+  readonly packet: JsonPacket;
+  readonly bytes: Buffer;
+  readonly nextHop: string;
+  /** Estimated memory use, in bytes. */
+  readonly size: number;
+  /** Timer that drops the packet after `HOLD_MS`. */
+  timer?: NodeJS.Timeout;
+}
 
 /**
  * Wraps a UDP socket so that the core exchanges JSON packets with other nodes. The adapter also records recent packets
@@ -40,8 +61,9 @@ const GENERATION_SIZE_CHARS = 25_000_000;
 export class JsonSocketAdapter implements DatagramTransport {
   /** The node's address as `ip:port`, which identifies the node to other nodes. */
   readonly address: string;
-  readonly received = new BoundedList<JsonPacket>();
-  readonly sent = new BoundedList<JsonPacket>();
+  readonly received: BoundedList<JsonPacket>;
+  readonly sent: BoundedList<JsonPacket>;
+  readonly validator: AddressValidator;
   /**
    * Callback for each incoming packet, called before the core receives the packet. If the callback throws, the packet
    * is dropped as malformed.
@@ -51,10 +73,25 @@ export class JsonSocketAdapter implements DatagramTransport {
   /**
    * Headers of the rumor packets that have not been acknowledged yet, keyed by the address of the relaying neighbor.
    */
-  private readonly unacknowledged = new Map<string, JsonHeader[]>();
+  private readonly unacknowledged = new Map<string, Pick<JsonHeader, 'PacketID' | 'Source'>[]>();
+  private unacknowledgedCount = 0;
+  /**
+   * Packets that wait for their next hop to be validated. A real neighbor acknowledges the first rumor of a burst
+   * within one round trip. If the rest of the burst were dropped, the neighbor would have to wait for the ack timeout.
+   */
+  private readonly held = new Set<HeldPacket>();
+  private heldBytes = 0;
+  private readonly statusBytes = new WorkBudget(COURSE_LIMITS.statusBytesPerSecond);
 
-  constructor(private readonly socket: UdpSocket) {
+  constructor(
+    private readonly socket: UdpSocket,
+    private readonly limits: LimitReporter,
+  ) {
     this.address = formatAddress(socket.address);
+    this.received = new BoundedList(limits);
+    this.sent = new BoundedList(limits);
+    this.validator = new AddressValidator(limits);
+    if (!isUnspecified(socket.address.host)) this.validator.trust(this.address);
   }
 
   receive(onDatagram: OnDatagram): void {
@@ -62,11 +99,23 @@ export class JsonSocketAdapter implements DatagramTransport {
     this.socket.receive((bytes, host, port) => {
       try {
         const packet = parseJsonPacket(bytes, parseJson);
-        if (packet === undefined || !isValidHeader(packet.Header)) throw new TypeError('malformed packet');
-        this.received.add(packet, bytes.length);
+        if (packet === undefined)
+          throw invalidRequest(`not a JSON packet with at most ${COURSE_LIMITS.jsonDepth} levels of nesting`);
+        checkFields(packet.Header, ['PacketID', 'Source', 'RelayedBy', 'Destination']);
+        this.validator.onReceived(packet, bytes.length, host, port); // Also checks that the addresses are valid.
+        this.received.add(packet);
+        this.sendHeld(packet.Header);
         this.onPacket(packet);
         if (packet.Header.Destination === this.address) this.deliverToCore(packet);
-      } catch {
+      } catch (error) {
+        // The messages of other errors can quote the packet.
+        const reason =
+          error instanceof PeersterError && error.code === 'INVALID_REQUEST'
+            ? error.message
+            : 'invalid address or payload';
+        // The testbed sends empty datagrams as greetings.
+        if (bytes.length > 0)
+          this.limits.reached('malformed', `dropped a datagram from ${formatAddress({ host, port })}: ${reason}`);
         // Pass an empty datagram to the core so that the core counts the drop.
         onDatagram(new Uint8Array(0), host, port);
       }
@@ -75,8 +124,12 @@ export class JsonSocketAdapter implements DatagramTransport {
 
   /** Translates a datagram from the core into JSON and sends the result. */
   send(bytes: Uint8Array, to: UdpPeer): void {
-    const packet = decode(bytes, 'course');
     const address = formatAddress(to);
+    // Check the limits before translating, because a small datagram can make the core send many large packets.
+    if (bytes[0] === STATUS_TAG && !this.chargeStatus(bytes)) return;
+    if (bytes[0] !== STATUS_TAG && this.isHoldFull && !this.validator.allows(bytes.length, address))
+      return this.reportAmplification(address);
+    const packet = decode(bytes, 'course');
     if (typeof packet === 'string') return;
     if (packet.kind === 'rumor') {
       const { origin: Origin, id: Sequence, text } = packet;
@@ -88,44 +141,104 @@ export class JsonSocketAdapter implements DatagramTransport {
     if (packet.kind === 'private') this.sendMessage(textToMessage(packet.text), packet.destination, address);
     if (packet.kind !== 'status') return;
     const Status = Object.fromEntries(packet.want.map(({ identifier, nextId }) => [identifier, nextId - 1]));
-    const headers = this.unacknowledged.get(address) ?? [];
-    this.unacknowledged.delete(address);
-    for (const { PacketID, Source } of headers)
-      this.sendMessage({ Type: 'ack', Payload: { AckedPacketID: PacketID, Status } }, Source);
+    const headers = this.takeUnacknowledged(address);
+    for (const [at, { PacketID, Source }] of headers.entries())
+      if (at === 0 || this.chargeStatus(bytes))
+        this.sendMessage({ Type: 'ack', Payload: { AckedPacketID: PacketID, Status } }, Source);
     if (headers.length === 0) this.sendMessage({ Type: 'status', Payload: Status }, address);
   }
 
   /**
-   * Wraps a message in a new packet and sends the packet to `nextHop`. Throws INVALID_ADDRESS if `nextHop` is invalid.
+   * Wraps a message in a new packet and sends the packet to `nextHop`. A packet that exceeds the amplification limit is
+   * delayed or dropped. Throws INVALID_ADDRESS if `nextHop` is invalid.
    */
   sendMessage(Msg: JsonMessage, Destination: string, nextHop = Destination): void {
     const Timestamp = BigInt(Date.now()) * 1_000_000n;
     const { address } = this;
-    this.sendPacket(
-      {
-        Header: {
-          PacketID: randomUUID(),
-          Timestamp,
-          Source: address,
-          RelayedBy: address,
-          Destination,
-          TTL: INITIAL_TTL,
-        },
-        Msg,
-      },
-      nextHop,
-    );
+    const Header = {
+      PacketID: randomUUID(),
+      Timestamp,
+      Source: address,
+      RelayedBy: address,
+      Destination,
+      TTL: INITIAL_TTL,
+    };
+    const packet = { Header, Msg };
+    const bytes = Buffer.from(formatJson(packet));
+    if (this.validator.charge(packet, bytes.length, nextHop)) this.sendPacket(packet, nextHop, bytes);
+    else this.hold({ packet, bytes, nextHop, size: bytes.length + estimateBytes(packet) });
   }
 
   /**
-   * Serializes a packet, sends it to `nextHop` and records it in `sent`. Throws INVALID_ADDRESS if `nextHop` is
-   * invalid.
+   * Sends a packet to `nextHop` and records it in `sent`. The amplification limit does not apply, because relaying
+   * sends one packet per received packet. Throws INVALID_ADDRESS if `nextHop` is invalid.
    */
-  sendPacket(packet: JsonPacket, nextHop: string): void {
+  sendPacket(packet: JsonPacket, nextHop: string, bytes: Buffer = Buffer.from(formatJson(packet))): void {
     const { host, port } = parseAddress(nextHop, 'peer');
-    const bytes = Buffer.from(formatJson(packet));
     this.socket.send(bytes, createPeer(host, port, this.socket.address.family === 6 ? 6 : 4));
-    this.sent.add(packet, bytes.length);
+    this.sent.add(packet);
+  }
+
+  private get isHoldFull(): boolean {
+    return this.heldBytes >= COURSE_LIMITS.heldBytes;
+  }
+
+  private hold(entry: HeldPacket): void {
+    if (this.isHoldFull) return this.reportAmplification(entry.nextHop);
+    this.held.add(entry);
+    this.heldBytes += entry.size;
+    entry.timer = setTimeout(() => {
+      this.release(entry);
+      this.reportAmplification(entry.nextHop);
+    }, HOLD_MS).unref();
+  }
+
+  private release(entry: HeldPacket): void {
+    clearTimeout(entry.timer);
+    this.held.delete(entry);
+    this.heldBytes -= entry.size;
+  }
+
+  /** Sends the held packets that the amplification limit allows after a packet with this header has arrived. */
+  private sendHeld({ Source, RelayedBy }: JsonHeader): void {
+    for (const entry of this.held) {
+      const { packet, bytes, nextHop } = entry;
+      if ((nextHop !== Source && nextHop !== RelayedBy) || !this.validator.charge(packet, bytes.length, nextHop))
+        continue;
+      this.release(entry);
+      this.sendPacket(packet, nextHop, bytes);
+    }
+  }
+
+  private reportAmplification(address: string): void {
+    this.limits.reached(
+      'amplification',
+      `dropped a packet for the unvalidated address ${address}; if it is a real neighbor, add it with /messaging/peers`,
+    );
+  }
+
+  private chargeStatus({ length }: Uint8Array): boolean {
+    if (this.statusBytes.trySpend(length)) return true;
+    this.limits.reached('statusBytesPerSecond', 'sending too many version vectors; dropped a Status or an ack');
+    return false;
+  }
+
+  private addUnacknowledged({ PacketID, Source, RelayedBy }: JsonHeader): void {
+    if (this.unacknowledgedCount >= COURSE_LIMITS.pendingAcks) {
+      this.takeUnacknowledged(this.unacknowledged.keys().next().value as string);
+      this.limits.reached('pendingAcks', 'too many rumor packets await an ack; the oldest will not be acknowledged');
+    }
+    const headers = this.unacknowledged.get(RelayedBy) ?? [];
+    headers.push({ PacketID, Source });
+    this.unacknowledged.set(RelayedBy, headers);
+    this.unacknowledgedCount++;
+  }
+
+  private takeUnacknowledged(neighbor: string): readonly Pick<JsonHeader, 'PacketID' | 'Source'>[] {
+    const headers = this.unacknowledged.get(neighbor) ?? [];
+    this.unacknowledged.delete(neighbor);
+    this.unacknowledgedCount -= headers.length;
+    return headers;
   }
 
   /**
@@ -145,8 +258,7 @@ export class JsonSocketAdapter implements DatagramTransport {
         deliver(privateMessage(origin, id, messageToText(message), this.address, 1), RelayedBy);
     };
     deliverPrivate(Source, 0, Msg);
-    if (Msg.Type === 'rumor')
-      this.unacknowledged.set(RelayedBy, [...(this.unacknowledged.get(RelayedBy) ?? []), Header]);
+    if (Msg.Type === 'rumor') this.addUnacknowledged(Header);
     for (const { Origin, Sequence, Msg: message } of extractJsonRumors({ Msg })) {
       deliver(rumor(Origin, Sequence, messageToText(message)), RelayedBy);
       deliverPrivate(Origin, Sequence, unwrapPrivateMessage(message, this.address));
@@ -154,13 +266,11 @@ export class JsonSocketAdapter implements DatagramTransport {
   }
 }
 
-/**
- * Returns whether a header has the fields needed to acknowledge and forward the packet. Throws INVALID_ADDRESS if
- * `Source` or `RelayedBy` is not a valid address.
- */
-function isValidHeader({ PacketID, Source, RelayedBy, Destination }: JsonHeader): boolean {
-  for (const address of [Source, RelayedBy]) parseAddress(address, 'peer');
-  return typeof PacketID === 'string' && typeof Destination === 'string';
+/** Throws INVALID_REQUEST unless each given field of a remote value is a string that is short enough to store. */
+export function checkFields<T>(value: T, fields: readonly (keyof T & string)[]): void {
+  for (const field of fields)
+    if (!isShortString(value[field]))
+      throw invalidRequest(`${field} must be a string of at most ${COURSE_LIMITS.fieldLength} characters`);
 }
 
 function toStatusPacket(lastIds: unknown): Packet {
@@ -191,35 +301,76 @@ export function messageToText({ Type, Payload }: JsonMessage): string {
   return typeof chat === 'string' && formatJson(textToMessage(chat)) === text ? chat : text;
 }
 
-/** Parses JSON without losing numeric precision. Throws SyntaxError if the text is not valid JSON. */
+/**
+ * Parses JSON without losing numeric precision.
+ *
+ * @throws SyntaxError if the text is not valid JSON, or another error if the value is nested too deeply.
+ */
 export function parseJson(text: string): unknown {
-  return parse(text, null, (digits) =>
-    String(Number(digits)) === digits ? Number(digits) : new LosslessNumber(digits),
+  const value = parse(text, null, (digits) =>
+    String(Number(digits)) === digits ? Number(digits) : new LosslessNumber(flatten(digits)),
   );
+  return compact(value, COURSE_LIMITS.jsonDepth);
+}
+
+/** Flattens the strings of a parsed value in place. Throws INVALID_REQUEST if it has more than `depth` levels. */
+function compact(value: unknown, depth: number): unknown {
+  if (typeof value === 'string') return flatten(value);
+  if (typeof value !== 'object' || value === null || value instanceof LosslessNumber) return value;
+  if (depth === 0) throw invalidRequest(`JSON must have at most ${COURSE_LIMITS.jsonDepth} levels of nesting`);
+  const fields = value as Record<string, unknown>;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value))
+    fields[key] = compact(fields[key], depth - 1);
+  return value;
+}
+
+/**
+ * Copies a string into contiguous memory. The parser builds strings one character at a time, which V8 stores as a tree
+ * with 32 bytes per character. The parser's numbers are slices, which keep the whole datagram in memory.
+ */
+function flatten(text: string): string {
+  return text.length < MIN_INDIRECT_STRING_LENGTH ? text : (JSON.parse(JSON.stringify(text)) as string);
 }
 
 export function formatJson(value: unknown): string {
   return stringify(value) ?? 'null';
 }
 
+/** Estimates the memory use of a parsed JSON value, in bytes. It can far exceed the length of the JSON text. */
+function estimateBytes(value: unknown): number {
+  if (typeof value === 'string') return VALUE_OVERHEAD_BYTES + 2 * value.length;
+  if (typeof value !== 'object' || value === null) return VALUE_OVERHEAD_BYTES / 4;
+  const parts: readonly unknown[] = Array.isArray(value) ? value : [...Object.keys(value), ...Object.values(value)];
+  return parts.reduce<number>(
+    (sum, part) => sum + estimateBytes(part),
+    (Array.isArray(value) ? 3 : 1) * VALUE_OVERHEAD_BYTES,
+  );
+}
+
 /**
- * An append-only list with bounded memory use. Items are evicted in generations: when the items added since the last
- * eviction reach `GENERATION_SIZE_CHARS`, all older items are removed.
+ * An append-only list of JSON values that uses at most about `maxBytes` of memory. Items are evicted in generations:
+ * when the items added since the last eviction reach half of the limit, all older items are removed.
  */
 export class BoundedList<T> extends Array<T> {
   static override readonly [Symbol.species] = Array;
-  private characters = 0;
+  private newBytes = 0;
   private oldCount = 0;
 
-  /**
-   * Appends an item. Pass `size`, the length of the item's JSON, if it is known, to avoid serializing the item again.
-   */
-  add(item: T, size = formatJson(item).length): void {
+  constructor(
+    private readonly limits: LimitReporter,
+    private readonly maxBytes = Math.min(COURSE_LIMITS.historyBytes, processMemory() / 16),
+  ) {
+    super();
+  }
+
+  add(item: T): void {
     this.push(item);
-    this.characters += size;
-    if (this.characters < GENERATION_SIZE_CHARS) return;
+    this.newBytes += estimateBytes(item);
+    if (this.newBytes < this.maxBytes / 2) return;
+    if (this.oldCount > 0)
+      this.limits.reached('historyBytes', 'a list of packets or messages is full; discarded its older half');
     this.splice(0, this.oldCount);
     this.oldCount = this.length;
-    this.characters = 0;
+    this.newBytes = 0;
   }
 }

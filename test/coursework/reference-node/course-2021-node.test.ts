@@ -8,6 +8,7 @@ import { openPort } from '../../../src/api/server/bind.js';
 import { Course2021Node, type Course2021NodeOptions } from '../../../src/coursework/reference-node/course-2021-node.js';
 import { createHttpProxy, parseGoDuration } from '../../../src/coursework/reference-node/http-proxy.js';
 import { BoundedList, formatJson, parseJson } from '../../../src/coursework/reference-node/json-socket.js';
+import { LimitReporter } from '../../../src/coursework/reference-node/limits.js';
 import type { JsonMessage, JsonPacket } from '../../../src/wire/json-packets.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
@@ -226,7 +227,7 @@ test.each([
 });
 
 test('BoundedList evicts old items when their total size exceeds the limit', () => {
-  const list = new BoundedList<string>();
+  const list = new BoundedList<string>(new LimitReporter(() => {}), 100_000_000);
   for (let count = 0; count < 60; count++) list.add('x'.repeat(1_000_000));
   expect(list.length).toBeLessThan(51);
 });
