@@ -300,7 +300,7 @@ export class DataSharingService {
     const { limits } = this.host;
     if (typeof Pattern !== 'string' || Pattern.length > COURSE_LIMITS.patternLength)
       return limits.reached('patternLength', 'dropped a search request whose pattern is missing or too long');
-    const start = performance.now();
+    const start = processorTime();
     const deadline = start + this.searchTime.available;
     if (deadline <= start) return limits.reached('searchMsPerSecond', 'too busy searching; dropped a search request');
     try {
@@ -313,7 +313,7 @@ export class DataSharingService {
       for (const Responses of splitIntoBatches(this.findResponses(Pattern, deadline)))
         this.host.unicast(Origin, { Type: 'searchreply', Payload: { RequestID, Responses } }, Source);
     } finally {
-      this.searchTime.spend(performance.now() - start);
+      this.searchTime.spend(processorTime() - start);
     }
   }
 
@@ -370,14 +370,14 @@ export class DataSharingService {
   }
 
   /**
-   * Yields the names of the local files that match `expression`, until `deadline` on the clock of `performance.now`. A
+   * Yields the names of the local files that match `expression`, until `deadline` on the clock of `processorTime`. A
    * file counts as local if this node has its metafile.
    */
   private *findLocalNames(expression: RE2JS, deadline = Number.POSITIVE_INFINITY): Generator<string, void> {
     for (const name of this.names.keys()) {
       if (!this.blobs.has(this.resolve(name))) continue;
       if (expression.matcher(name).find()) yield name;
-      if (performance.now() > deadline)
+      if (processorTime() > deadline)
         return this.host.limits.reached('searchMsPerSecond', 'a search took too long; sent a partial reply');
     }
   }
@@ -405,6 +405,12 @@ function splitIntoBatches(files: readonly FoundFile[]): readonly (readonly Found
 function decodeBase64(text: unknown): Buffer {
   if (typeof text !== 'string') throw invalidRequest('Value and Chunks must contain base64 strings');
   return Buffer.from(text, 'base64');
+}
+
+/** Returns the CPU time of this process, in milliseconds. Elapsed time would cut searches short on a busy machine. */
+function processorTime(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
 }
 
 function hashBlock(block: Uint8Array): string {

@@ -33,7 +33,7 @@ export const COURSE_LIMITS = {
   patternLength: 256,
   /** Maximum estimated size of a search pattern after its counted repetitions are expanded. */
   patternSize: 4_096,
-  /** Maximum time spent on the search requests of other nodes, in milliseconds per second. */
+  /** Maximum CPU time spent on the search requests of other nodes, in milliseconds per second. */
   searchMsPerSecond: 250,
   /** Maximum budget with which the node forwards a search request. */
   searchBudget: LIMITS.searchBudget,

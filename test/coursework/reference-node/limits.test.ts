@@ -13,7 +13,10 @@ const PEER = '192.0.2.1:4000';
 const OTHER = '192.0.2.2:4000';
 const UNVALIDATED = '192.0.2.3:4000';
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] }));
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+  vi.spyOn(process, 'cpuUsage').mockImplementation(() => ({ user: performance.now() * 1_000, system: 0 }));
+});
 afterEach(() => {
   vi.restoreAllMocks();
   vi.useRealTimers();
