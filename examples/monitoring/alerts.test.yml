@@ -11,8 +11,8 @@ tests:
       - { series: 'peerster_version_vector_rumors{job="peerster",instance="a"}', values: 0+100x60 }
       - { series: 'peerster_version_vector_rumors{job="peerster",instance="b"}', values: 0+100x60 }
       - { series: 'peerster_last_receive_timestamp_seconds{job="peerster",instance="a"}', values: 0+30x60 }
-      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="active"}', values: 1x60 }
-      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="unresponsive"}', values: 0x60 }
+      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="reachable"}', values: 1x60 }
+      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="unreachable"}', values: 0x60 }
     alert_rule_test:
       - { eval_time: 25m, alertname: PeersterDown }
       - { eval_time: 25m, alertname: PeersterNotReady }
@@ -26,7 +26,7 @@ tests:
       - { series: 'peerster_version_vector_rumors{job="peerster",instance="a"}', values: 0+100x60 }
       - { series: 'peerster_version_vector_rumors{job="peerster",instance="b"}', values: 0+100x10 1000x50 }
       - { series: 'peerster_last_receive_timestamp_seconds{job="peerster",instance="b"}', values: 0+30x10 300x50 }
-      - { series: 'peerster_peers{job="peerster",instance="b",kind="configured",state="active"}', values: 1x60 }
+      - { series: 'peerster_peers{job="peerster",instance="b",kind="configured",state="reachable"}', values: 1x60 }
     alert_rule_test:
       - eval_time: 20m
         alertname: PeersterNodeLagging

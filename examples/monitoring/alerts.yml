@@ -44,7 +44,7 @@ groups:
             logs.
 
       - alert: PeersterPeerUnresponsive
-        expr: peerster_peers{kind="configured",state="unresponsive"} > 0
+        expr: sum without (state) (peerster_peers{kind="configured",state!="reachable"}) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:

@@ -101,10 +101,14 @@ export interface Message {
 export interface PeerSummary {
   /** The peer's gossip address, as `ip:port`. */
   readonly address: string;
+  /** The name that the peer has announced. Undefined if the name is unknown. */
+  readonly name: string | undefined;
   /** True if the user added the peer, false if the node discovered it from an incoming packet. */
   readonly configured: boolean;
   /** Time of the last packet from the peer. Undefined if there was none. */
   readonly lastHeard: Date | undefined;
+  /** Whether the peer responds, as far as the existing traffic shows. The node sends no probes. */
+  readonly reachability: 'reachable' | 'unreachable' | 'unknown';
 }
 
 /** An entry in the routing table. */
@@ -278,24 +282,25 @@ export class EmbeddedNode implements AsyncDisposable {
   /** Returns the node's peers. Configured peers come first, in the order in which they were added. */
   peers(): readonly PeerSummary[] {
     return this.udp
-      .query((node) => node.listPeers())
-      .map(({ peer, configured, heardAt }) => ({
+      .query((node) => node.listPeers(this.udp.clock.now()))
+      .map(({ peer, name, configured, heardAt, reachability }) => ({
         address: formatAddress(peer),
+        name,
         configured,
+        reachability,
         lastHeard: heardAt === undefined ? undefined : new Date(this.udp.wallTime(heardAt)),
       }));
   }
 
   /**
-   * Adds a configured peer.
+   * Adds a configured peer. A host name stands for all of its addresses, and is resolved again periodically.
    *
    * @param peer - A node, or its gossip address as `host:port`.
    * @throws {PeersterError} `INVALID_ADDRESS`, `TOO_MANY_PEERS` or `CLOSED`.
    */
   addPeer(peer: NodeOrAddress): Promise<void> {
     return withPublicErrors(async () => {
-      const resolved = await this.udp.resolve(addressOf(peer));
-      this.udp.command((node) => node.addPeer(resolved));
+      await this.udp.addPeer(addressOf(peer));
       await this.savePeers();
     });
   }
@@ -309,8 +314,7 @@ export class EmbeddedNode implements AsyncDisposable {
    */
   removePeer(peer: NodeOrAddress): Promise<boolean> {
     return withPublicErrors(async () => {
-      const resolved = await this.udp.resolve(addressOf(peer));
-      const wasPeer = this.udp.command((node) => node.removePeer(resolved));
+      const wasPeer = await this.udp.removePeer(addressOf(peer));
       await this.savePeers();
       return wasPeer;
     });

@@ -367,8 +367,9 @@ export class Node {
     return this.parts.peers.all;
   }
 
-  listPeers(): readonly PeerInfo[] {
-    return this.parts.peers.describe();
+  /** Describes the peers at monotonic time `now`. The default is the time of the last step, which is old if idle. */
+  listPeers(now = this.parts.now): readonly PeerInfo[] {
+    return this.parts.peers.describe(now);
   }
 
   /**
@@ -658,6 +659,7 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
     const packet = outgoing.kind === 'status' ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) (this.gate ?? this.host).send(packet, to);
+    if (isAllowed && packet.kind === 'rumor') this.peers.onRumorSent(to);
     return isAllowed;
   }
 

@@ -122,6 +122,16 @@ export class FakeControl implements NodeControl {
     return peer;
   }
 
+  async addPeer(address: string): Promise<PeerInfo | undefined> {
+    const peer = await this.resolve(address);
+    return this.command((node) => node.addPeer(peer));
+  }
+
+  async removePeer(address: string): Promise<boolean> {
+    const peer = await this.resolve(address);
+    return this.command((node) => node.removePeer(peer));
+  }
+
   wallTime(at: number): number {
     return this.info.startTime + at;
   }
@@ -152,7 +162,7 @@ export class FakeControl implements NodeControl {
       publish: (text) => this.publish(text),
       vector: () => [...this.nextIds].map(([identifier, nextId]) => ({ identifier, nextId })),
       nextId: (origin) => this.nextIds.get(origin) ?? 1,
-      addPeer: (peer) => this.addPeer(peer),
+      addPeer: (peer) => this.insertPeer(peer),
       removePeer: (peer) => this.peers.delete(`${peer.host}:${peer.port}`),
       listPeers: () => [...this.peers.values()],
       routes: idle.routes,
@@ -168,9 +178,16 @@ export class FakeControl implements NodeControl {
     return this.accept('ann', text);
   }
 
-  private addPeer(peer: Peer): PeerInfo | undefined {
+  private insertPeer(peer: Peer): PeerInfo | undefined {
     if (`${peer.host}:${peer.port}` === this.info.gossipAddress) return undefined;
-    const info: PeerInfo = { peer, configured: true, heardAt: undefined, dialect: undefined, capabilities: 0 };
+    const info: PeerInfo = {
+      peer,
+      configured: true,
+      heardAt: undefined,
+      dialect: undefined,
+      capabilities: 0,
+      reachability: 'unknown',
+    };
     this.peers.set(`${peer.host}:${peer.port}`, info);
     return info;
   }

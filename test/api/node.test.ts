@@ -46,7 +46,14 @@ test('GetNode returns every setting with its unit', async () => {
 
 test('a peer can be added, listed and removed, and RemovePeer is idempotent', async () => {
   const { client } = await startTestServer();
-  const peer = { address: '127.0.0.1:5001', configured: true, lastHeardTime: undefined, dialect: 0 };
+  const peer = {
+    address: '127.0.0.1:5001',
+    configured: true,
+    lastHeardTime: undefined,
+    dialect: 0,
+    name: '',
+    reachability: 3,
+  };
   expect(await client.addPeer({ address: '127.0.0.1:5001' })).toEqual({ peer });
   expect(await client.listPeers({})).toEqual({ peers: [peer], nextPageToken: '' });
   for (let time = 0; time < 2; time++) expect(await client.removePeer({ address: '127.0.0.1:5001' })).toEqual({});

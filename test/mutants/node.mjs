@@ -16,10 +16,10 @@ export const NODE = [
   ['failed-start-leaves-volume-open', 'udp/open-udp-node.ts', 'if (volume !== undefined) closeVolume(volume);', ''],
   ['default-sync-mode-is-interval', 'udp/open-udp-node.ts', "options.sync ?? 'always'", "options.sync ?? 'interval'"],
   [
-    'silent-peer-is-not-resolved-again',
-    'udp/addresses/hosts.ts',
-    '&& performance.now() - heardAt < SILENCE_TIMEOUT_MS',
-    '',
+    'working-peer-is-dropped-with-its-dns-record',
+    'udp/addresses/configured-peers.ts',
+    'for (const peer of silent) {',
+    'for (const peer of entry.peers) {',
   ],
   ['await-returns-before-sync', 'control/change-notifier.ts', 'await awaitMessagesSaved(control);', ''],
   [

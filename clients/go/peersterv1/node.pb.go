@@ -222,6 +222,63 @@ func (PeerDialect) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
 }
 
+// Whether a peer responds. A node estimates this from its existing traffic and sends no probes.
+type PeerReachability int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	PeerReachability_PEER_REACHABILITY_UNSPECIFIED PeerReachability = 0
+	// The peer has sent a packet, and its silence since then is not unusual.
+	PeerReachability_PEER_REACHABILITY_REACHABLE PeerReachability = 1
+	// The peer has not responded to a rumor, or has been silent for much longer than usual.
+	PeerReachability_PEER_REACHABILITY_UNREACHABLE PeerReachability = 2
+	// There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived.
+	PeerReachability_PEER_REACHABILITY_UNKNOWN PeerReachability = 3
+)
+
+// Enum value maps for PeerReachability.
+var (
+	PeerReachability_name = map[int32]string{
+		0: "PEER_REACHABILITY_UNSPECIFIED",
+		1: "PEER_REACHABILITY_REACHABLE",
+		2: "PEER_REACHABILITY_UNREACHABLE",
+		3: "PEER_REACHABILITY_UNKNOWN",
+	}
+	PeerReachability_value = map[string]int32{
+		"PEER_REACHABILITY_UNSPECIFIED": 0,
+		"PEER_REACHABILITY_REACHABLE":   1,
+		"PEER_REACHABILITY_UNREACHABLE": 2,
+		"PEER_REACHABILITY_UNKNOWN":     3,
+	}
+)
+
+func (x PeerReachability) Enum() *PeerReachability {
+	p := new(PeerReachability)
+	*p = x
+	return p
+}
+
+func (x PeerReachability) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PeerReachability) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
+}
+
+func (PeerReachability) Type() protoreflect.EnumType {
+	return &file_peerster_v1_node_proto_enumTypes[3]
+}
+
+func (x PeerReachability) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PeerReachability.Descriptor instead.
+func (PeerReachability) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+}
+
 // The reason why a file search ended.
 type SearchEndReason int32
 
@@ -264,11 +321,11 @@ func (x SearchEndReason) String() string {
 }
 
 func (SearchEndReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
 }
 
 func (SearchEndReason) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[3]
+	return &file_peerster_v1_node_proto_enumTypes[4]
 }
 
 func (x SearchEndReason) Number() protoreflect.EnumNumber {
@@ -277,7 +334,7 @@ func (x SearchEndReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SearchEndReason.Descriptor instead.
 func (SearchEndReason) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
 // The type of a protocol event in a node's trace.
@@ -404,11 +461,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[4]
+	return &file_peerster_v1_node_proto_enumTypes[5]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -417,7 +474,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
 }
 
 // A message that a node has accepted into its log.
@@ -2270,7 +2327,12 @@ type Peer struct {
 	// The time at which the node last received a packet from the peer. Unset if no packet has been received.
 	LastHeardTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_heard_time,json=lastHeardTime,proto3" json:"last_heard_time,omitempty"`
 	// The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected.
-	Dialect       PeerDialect `protobuf:"varint,4,opt,name=dialect,proto3,enum=peerster.v1.PeerDialect" json:"dialect,omitempty"`
+	Dialect PeerDialect `protobuf:"varint,4,opt,name=dialect,proto3,enum=peerster.v1.PeerDialect" json:"dialect,omitempty"`
+	// The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
+	// their names.
+	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	// Whether the peer responds, as far as the existing traffic shows.
+	Reachability  PeerReachability `protobuf:"varint,6,opt,name=reachability,proto3,enum=peerster.v1.PeerReachability" json:"reachability,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2331,6 +2393,20 @@ func (x *Peer) GetDialect() PeerDialect {
 		return x.Dialect
 	}
 	return PeerDialect_PEER_DIALECT_UNSPECIFIED
+}
+
+func (x *Peer) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Peer) GetReachability() PeerReachability {
+	if x != nil {
+		return x.Reachability
+	}
+	return PeerReachability_PEER_REACHABILITY_UNSPECIFIED
 }
 
 // Request message for NodeService.SearchFiles.
@@ -4658,14 +4734,16 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\"d\n" +
 	"\x11ListPeersResponse\x12'\n" +
 	"\x05peers\x18\x01 \x03(\v2\x11.peerster.v1.PeerR\x05peers\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb8\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8f\x02\n" +
 	"\x04Peer\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1e\n" +
 	"\n" +
 	"configured\x18\x02 \x01(\bR\n" +
 	"configured\x12B\n" +
 	"\x0flast_heard_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rlastHeardTime\x122\n" +
-	"\adialect\x18\x04 \x01(\x0e2\x18.peerster.v1.PeerDialectR\adialect\"e\n" +
+	"\adialect\x18\x04 \x01(\x0e2\x18.peerster.v1.PeerDialectR\adialect\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\tR\x04name\x12A\n" +
+	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\"e\n" +
 	"\x12SearchFilesRequest\x12\x1a\n" +
 	"\bkeywords\x18\x01 \x03(\tR\bkeywords\x12\x16\n" +
 	"\x06budget\x18\x02 \x01(\x04R\x06budget\x12\x1b\n" +
@@ -4810,7 +4888,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x18PEER_DIALECT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PEER_DIALECT_COURSE\x10\x01\x12\x1a\n" +
 	"\x16PEER_DIALECT_REFERENCE\x10\x02\x12\x19\n" +
-	"\x15PEER_DIALECT_PEERSTER\x10\x03*\x92\x01\n" +
+	"\x15PEER_DIALECT_PEERSTER\x10\x03*\x98\x01\n" +
+	"\x10PeerReachability\x12!\n" +
+	"\x1dPEER_REACHABILITY_UNSPECIFIED\x10\x00\x12\x1f\n" +
+	"\x1bPEER_REACHABILITY_REACHABLE\x10\x01\x12!\n" +
+	"\x1dPEER_REACHABILITY_UNREACHABLE\x10\x02\x12\x1d\n" +
+	"\x19PEER_REACHABILITY_UNKNOWN\x10\x03*\x92\x01\n" +
 	"\x0fSearchEndReason\x12!\n" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
@@ -4879,175 +4962,177 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 	return file_peerster_v1_node_proto_rawDescData
 }
 
-var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
 var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                 // 0: peerster.v1.MessageKind
 	(SyncMode)(0),                    // 1: peerster.v1.SyncMode
 	(PeerDialect)(0),                 // 2: peerster.v1.PeerDialect
-	(SearchEndReason)(0),             // 3: peerster.v1.SearchEndReason
-	(EventKind)(0),                   // 4: peerster.v1.EventKind
-	(*NodeMessage)(nil),              // 5: peerster.v1.NodeMessage
-	(*VersionVectorEntry)(nil),       // 6: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),              // 7: peerster.v1.PacketCount
-	(*DropCount)(nil),                // 8: peerster.v1.DropCount
-	(*Counters)(nil),                 // 9: peerster.v1.Counters
-	(*Setting)(nil),                  // 10: peerster.v1.Setting
-	(*GetNodeRequest)(nil),           // 11: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),          // 12: peerster.v1.GetNodeResponse
-	(*Node)(nil),                     // 13: peerster.v1.Node
-	(*Signing)(nil),                  // 14: peerster.v1.Signing
-	(*NodeStorage)(nil),              // 15: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),       // 16: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),      // 17: peerster.v1.SendMessageResponse
-	(*MessageFilter)(nil),            // 18: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),      // 19: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),     // 20: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),       // 21: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),      // 22: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),               // 23: peerster.v1.Subscribed
-	(*MessageBatch)(nil),             // 24: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),            // 25: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),           // 26: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),          // 27: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),        // 28: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),       // 29: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),         // 30: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),        // 31: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                     // 32: peerster.v1.Peer
-	(*SearchFilesRequest)(nil),       // 33: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),      // 34: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),            // 35: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),              // 36: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),              // 37: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),      // 38: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),     // 39: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),        // 40: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),       // 41: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),     // 42: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),    // 43: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                    // 44: peerster.v1.Route
-	(*ShareFileRequest)(nil),         // 45: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),        // 46: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                 // 47: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),         // 48: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),        // 49: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),      // 50: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),     // 51: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),          // 52: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),         // 53: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),           // 54: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),          // 55: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),         // 56: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),    // 57: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),   // 58: peerster.v1.CancelDownloadResponse
-	(*GetVersionVectorRequest)(nil),  // 59: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil), // 60: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),       // 61: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),      // 62: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),       // 63: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),      // 64: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),               // 65: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),          // 66: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),         // 67: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),    // 68: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 69: google.protobuf.Duration
+	(PeerReachability)(0),            // 3: peerster.v1.PeerReachability
+	(SearchEndReason)(0),             // 4: peerster.v1.SearchEndReason
+	(EventKind)(0),                   // 5: peerster.v1.EventKind
+	(*NodeMessage)(nil),              // 6: peerster.v1.NodeMessage
+	(*VersionVectorEntry)(nil),       // 7: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),              // 8: peerster.v1.PacketCount
+	(*DropCount)(nil),                // 9: peerster.v1.DropCount
+	(*Counters)(nil),                 // 10: peerster.v1.Counters
+	(*Setting)(nil),                  // 11: peerster.v1.Setting
+	(*GetNodeRequest)(nil),           // 12: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),          // 13: peerster.v1.GetNodeResponse
+	(*Node)(nil),                     // 14: peerster.v1.Node
+	(*Signing)(nil),                  // 15: peerster.v1.Signing
+	(*NodeStorage)(nil),              // 16: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),       // 17: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),      // 18: peerster.v1.SendMessageResponse
+	(*MessageFilter)(nil),            // 19: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),      // 20: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),     // 21: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),       // 22: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),      // 23: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),               // 24: peerster.v1.Subscribed
+	(*MessageBatch)(nil),             // 25: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),            // 26: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),           // 27: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),          // 28: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),        // 29: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),       // 30: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),         // 31: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),        // 32: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                     // 33: peerster.v1.Peer
+	(*SearchFilesRequest)(nil),       // 34: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),      // 35: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),            // 36: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),              // 37: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),              // 38: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),      // 39: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),     // 40: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),        // 41: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),       // 42: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),     // 43: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),    // 44: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                    // 45: peerster.v1.Route
+	(*ShareFileRequest)(nil),         // 46: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),        // 47: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                 // 48: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),         // 49: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),        // 50: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),      // 51: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),     // 52: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),          // 53: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),         // 54: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),           // 55: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),          // 56: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),         // 57: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),    // 58: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),   // 59: peerster.v1.CancelDownloadResponse
+	(*GetVersionVectorRequest)(nil),  // 60: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil), // 61: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),       // 62: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),      // 63: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),       // 64: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),      // 65: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),               // 66: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),          // 67: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),         // 68: peerster.v1.ShutdownResponse
+	(*timestamppb.Timestamp)(nil),    // 69: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 70: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	0,  // 0: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
-	68, // 1: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
-	7,  // 2: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
-	8,  // 3: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
-	13, // 4: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
-	10, // 5: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	68, // 6: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
-	9,  // 7: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	15, // 8: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	14, // 9: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
+	69, // 1: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	8,  // 2: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
+	9,  // 3: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
+	14, // 4: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
+	11, // 5: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
+	69, // 6: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	10, // 7: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
+	16, // 8: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	15, // 9: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
 	1,  // 10: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	69, // 11: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	70, // 11: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
 	0,  // 12: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	18, // 13: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	69, // 14: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	5,  // 15: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	18, // 16: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	69, // 17: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	23, // 18: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	24, // 19: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	25, // 20: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	5,  // 21: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	32, // 22: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	32, // 23: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	68, // 24: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	19, // 13: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	70, // 14: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	6,  // 15: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	19, // 16: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	70, // 17: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	24, // 18: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	25, // 19: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	26, // 20: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	6,  // 21: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	33, // 22: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	33, // 23: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	69, // 24: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
 	2,  // 25: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	35, // 26: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	36, // 27: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	37, // 28: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	3,  // 29: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	44, // 30: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	47, // 31: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	47, // 32: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	52, // 33: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	53, // 34: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	47, // 35: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	54, // 36: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	6,  // 37: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	6,  // 38: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	69, // 39: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	6,  // 40: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,  // 41: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	23, // 42: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	65, // 43: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	4,  // 44: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	68, // 45: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	6,  // 46: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	36, // 47: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	3,  // 48: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	11, // 49: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	16, // 50: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	19, // 51: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	21, // 52: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	26, // 53: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	28, // 54: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	30, // 55: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	33, // 56: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	38, // 57: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	40, // 58: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	42, // 59: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	45, // 60: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	48, // 61: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	50, // 62: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	55, // 63: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	57, // 64: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	59, // 65: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	61, // 66: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	63, // 67: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	66, // 68: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	12, // 69: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	17, // 70: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	20, // 71: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	22, // 72: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	27, // 73: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	29, // 74: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	31, // 75: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	34, // 76: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	39, // 77: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	41, // 78: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	43, // 79: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	46, // 80: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	49, // 81: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	51, // 82: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	56, // 83: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	58, // 84: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	60, // 85: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	62, // 86: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	64, // 87: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	67, // 88: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	69, // [69:89] is the sub-list for method output_type
-	49, // [49:69] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	3,  // 26: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	36, // 27: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	37, // 28: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	38, // 29: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	4,  // 30: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	45, // 31: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	48, // 32: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	48, // 33: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	53, // 34: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	54, // 35: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	48, // 36: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	55, // 37: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	7,  // 38: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	7,  // 39: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	70, // 40: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	7,  // 41: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	5,  // 42: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	24, // 43: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	66, // 44: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	5,  // 45: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	69, // 46: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	7,  // 47: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	37, // 48: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	4,  // 49: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	12, // 50: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	17, // 51: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	20, // 52: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	22, // 53: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	27, // 54: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	29, // 55: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	31, // 56: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	34, // 57: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	39, // 58: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	41, // 59: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	43, // 60: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	46, // 61: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	49, // 62: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	51, // 63: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	56, // 64: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	58, // 65: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	60, // 66: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	62, // 67: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	64, // 68: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	67, // 69: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	13, // 70: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	18, // 71: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	21, // 72: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	23, // 73: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	28, // 74: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	30, // 75: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	32, // 76: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	35, // 77: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	40, // 78: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	42, // 79: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	44, // 80: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	47, // 81: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	50, // 82: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	52, // 83: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	57, // 84: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	59, // 85: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	61, // 86: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	63, // 87: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	65, // 88: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	68, // 89: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	70, // [70:90] is the sub-list for method output_type
+	50, // [50:70] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -5088,7 +5173,7 @@ func file_peerster_v1_node_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
-			NumEnums:      5,
+			NumEnums:      6,
 			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   1,

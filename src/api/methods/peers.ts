@@ -4,8 +4,9 @@ import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
+import { type Peer, PeerDialect, PeerReachability } from '../../gen/peerster/v1/node.js';
 import type { PeerChange } from '../../node/control/node-control.js';
+import { stringToEnum } from '../messages/enums.js';
 import { paginate } from '../messages/pages.js';
 import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
@@ -14,8 +15,7 @@ import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../ser
  * or belongs to this node.
  */
 export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
-  const peer = await resolvePeer(context, 'add', address);
-  const added = context.control.command((node) => node.addPeer(peer));
+  const added = await context.control.addPeer(await prepareChange(context, 'add', address));
   if (added === undefined)
     throw new PeersterError('INVALID_ADDRESS', `cannot add ${address} as a peer: it is this node's own address`);
   await savePeers(context);
@@ -24,14 +24,14 @@ export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
 
 /** Removes a peer. An unknown peer is ignored, so the call is safe to retry. Throws INVALID_ADDRESS. */
 export const removePeer: NodeHandler<'removePeer'> = async (context, { address }) => {
-  const peer = await resolvePeer(context, 'remove', address);
-  context.control.command((node) => node.removePeer(peer));
+  await context.control.removePeer(await prepareChange(context, 'remove', address));
   await savePeers(context);
   return {};
 };
 
-async function resolvePeer({ control }: ServiceContext, change: PeerChange, address: string) {
-  return control.resolve((await control.beforePeerChange?.(change, address)) ?? address);
+/** Returns the address at which the node reaches the peer, which a testbed network may replace. */
+async function prepareChange({ control }: ServiceContext, change: PeerChange, address: string) {
+  return (await control.beforePeerChange?.(change, address)) ?? address;
 }
 
 /** Persists the peer list, so that the change survives a crash. */
@@ -42,7 +42,7 @@ async function savePeers({ control: { storage } }: ServiceContext): Promise<void
 
 export const listPeers: NodeHandler<'listPeers', ReadonlyServiceContext> = (context, request) => {
   const { control } = context;
-  const peers = control.query((node) => node.listPeers());
+  const peers = control.query((node) => node.listPeers(control.clock.now()));
   const { page, nextPageToken } = paginate(peers, request, `peers of ${control.info.name}`);
   return { peers: page.map((info) => toPeer(context, info)), nextPageToken };
 };
@@ -56,12 +56,15 @@ export const listRoutes: NodeHandler<'listRoutes', ReadonlyServiceContext> = ({ 
   };
 };
 
-function toPeer(context: ReadonlyServiceContext, { peer, configured, heardAt, dialect, capabilities }: PeerInfo): Peer {
+function toPeer(context: ReadonlyServiceContext, info: PeerInfo): Peer {
+  const { peer, configured, heardAt, dialect, capabilities, reachability } = info;
   return {
     address: formatAddress(peer),
     configured,
     lastHeardTime: heardAt === undefined ? undefined : toTimestamp(context.wallTime(heardAt)),
     dialect: toDialect(dialect, capabilities),
+    name: info.name ?? '',
+    reachability: stringToEnum(PeerReachability, reachability),
   };
 }
 

@@ -13,6 +13,7 @@ import {
   NodeMessage,
   Peer,
   PeerDialect,
+  PeerReachability,
   Route,
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
@@ -269,7 +270,13 @@ const NO_PEERS_HINT = 'no peers yet; add one with "peerster peers add HOST:PORT"
 async function listPeers({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   const peers = await withNodeConnection(to, (node) => node.peers());
   if (json) io.out(peers.map((peer) => formatJsonMessage(Peer, peer)).join(''));
-  else await printList(['ADDRESS', 'SOURCE', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS_HINT, io);
+  else
+    await printList(
+      ['ADDRESS', 'NAME', 'REACHABILITY', 'SOURCE', 'LAST HEARD', 'DIALECT'],
+      peers.map(peerCells),
+      NO_PEERS_HINT,
+      io,
+    );
 }
 
 async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
@@ -282,9 +289,16 @@ async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io
   if (!json) io.out(`removed ${peer}\n`);
 }
 
-function peerCells({ address, configured, lastHeardTime, dialect }: Peer): string[] {
+function peerCells({ address, name, reachability, configured, lastHeardTime, dialect }: Peer): string[] {
   const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : enumToString(PeerDialect, dialect);
-  return [address, configured ? 'configured' : 'discovered', formatAge(lastHeardTime), shownDialect];
+  return [
+    address,
+    name || '-',
+    enumToString(PeerReachability, reachability),
+    configured ? 'configured' : 'discovered',
+    formatAge(lastHeardTime),
+    shownDialect,
+  ];
 }
 
 function formatAge(time: Peer['lastHeardTime']): string {

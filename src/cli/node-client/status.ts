@@ -4,10 +4,12 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString } from '../../api/messages/enums.js';
 import { decodePosition } from '../../api/messages/resume-token.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
+import { REACHABILITIES, type Reachability } from '../../core/peers/reachability.js';
 import { escapeName } from '../../core/protocol/names.js';
 import {
   GetVersionVectorResponse,
   Node as NodeInfo,
+  PeerReachability,
   SyncMode,
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
@@ -43,6 +45,7 @@ interface NodeStatus {
    */
   readonly uptimeSeconds: number | undefined;
   readonly peerCount: number;
+  readonly peersByReachability: Readonly<Record<Reachability, number>>;
   readonly routeCount: number;
   /** Number of messages in the log, excluding messages that were deleted by the retention policy. */
   readonly messageCount: number;
@@ -57,10 +60,16 @@ async function fetchStatus(node: Node): Promise<NodeStatus> {
     node.routes(),
     node.rpc.getVersionVector({}),
   ]);
+  const count = (state: PeerReachability): number => peers.filter((peer) => peer.reachability === state).length;
   return {
     info,
     uptimeSeconds: uptimeOf(info),
     peerCount: peers.length,
+    peersByReachability: {
+      reachable: count(PeerReachability.PEER_REACHABILITY_REACHABLE),
+      unreachable: count(PeerReachability.PEER_REACHABILITY_UNREACHABLE),
+      unknown: count(PeerReachability.PEER_REACHABILITY_UNKNOWN),
+    },
     routeCount: routes.length,
     // The API has no message count, but the node's resume token encodes the end of the log.
     messageCount: decodePosition(info.resumeToken) - Number(info.oldestOffset) + 1,
@@ -89,7 +98,8 @@ function formatText(status: NodeStatus): string {
   return sections.filter((section) => section !== '').join('\n');
 }
 
-function formatSummary({ info, uptimeSeconds, peerCount, routeCount, messageCount }: NodeStatus): string {
+function formatSummary(status: NodeStatus): string {
+  const { info, uptimeSeconds, routeCount, messageCount } = status;
   const { storage, signing } = info;
   const rows: readonly (readonly [label: string, value: string])[] = [
     ['Name', info.name],
@@ -105,11 +115,18 @@ function formatSummary({ info, uptimeSeconds, peerCount, routeCount, messageCoun
         : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})`,
     ],
     ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
-    ['Peers', formatNumber(peerCount)],
+    ['Peers', formatPeers(status)],
     ['Routes', formatNumber(routeCount)],
     ['Messages', formatNumber(messageCount)],
   ];
   return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : escapeName(value)}\n`).join('');
+}
+
+function formatPeers({ peerCount, peersByReachability: counts }: NodeStatus): string {
+  const parts = REACHABILITIES.filter((state) => counts[state] > 0).map(
+    (state) => `${formatNumber(counts[state])} ${state}`,
+  );
+  return peerCount === 0 ? '0' : `${formatNumber(peerCount)} (${parts.join(', ')})`;
 }
 
 function formatVersionVector(entries: readonly VersionVectorEntry[]): string {

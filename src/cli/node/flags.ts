@@ -43,7 +43,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'peers',
       placeholder: 'IP:PORT,…',
-      description: 'comma-separated list of initial peers; host names are allowed',
+      description: 'comma-separated list of initial peers; a host name stands for all of its addresses',
     },
   ],
   'Protocol flags': [

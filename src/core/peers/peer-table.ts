@@ -119,15 +119,21 @@ function isArray(list: PeerList): list is readonly Peer[] {
   return Array.isArray(list);
 }
 
+const EMPTY_ROW: readonly number[] = [0, 0, 0, 0];
+const ROW_SIZE = 4;
+
 /**
- * Stores the last receive time and the state flags of each peer, as two numbers per row in one flat array.
+ * Stores the state of each peer as one row of numbers in a flat array.
  *
  * This is the largest per-node structure in a large network, and objects would use four times as much memory. In dense
  * mode, a peer's row is its index in the peer list. In sparse mode, rows are allocated on first contact. The `index`
  * parameters are indices into the peer list, or -1 for a peer that is not in the list.
  */
 export class PeerStates {
-  /** Two numbers per row: the last receive time in milliseconds, followed by the state flags. */
+  /**
+   * Each row has the last receive time, the state flags, the state of acknowledgments and the Status rate. The third
+   * number is `awaitedSince + 1` if it is positive, and `-respondedAt` otherwise.
+   */
   private readonly cells: number[];
   private readonly rowByPeer: Map<Peer, number> | undefined;
   /** The name of the peer in each row. Created when the first name is learned. */
@@ -135,7 +141,7 @@ export class PeerStates {
 
   /** @param isSparse Whether only a few of the peers are expected to send packets. */
   constructor(peers: number, isSparse: boolean) {
-    this.cells = isSparse ? [] : new Array<number>(2 * peers).fill(0);
+    this.cells = isSparse ? [] : new Array<number>(ROW_SIZE * peers).fill(0);
     this.rowByPeer = isSparse ? new Map() : undefined;
   }
 
@@ -146,19 +152,18 @@ export class PeerStates {
   /** Returns the state flags of a peer, or 0 if no packet has been received from it. */
   bits(peer: Peer, index: number): number {
     const row = this.rowOf(peer, index);
-    return row < 0 ? 0 : (this.cells[2 * row + 1] as number);
+    return row < 0 ? 0 : (this.cells[ROW_SIZE * row + 1] as number);
   }
 
   /** Returns the last receive time of a peer, in milliseconds. The peer's flags must be nonzero. */
   heardAt(peer: Peer, index: number): number {
-    return this.cells[2 * this.rowOf(peer, index)] as number;
+    return this.cells[ROW_SIZE * this.rowOf(peer, index)] as number;
   }
 
   set(peer: Peer, index: number, heardAt: number, bits: number): void {
-    let row = this.rowOf(peer, index);
-    if (row < 0) this.rowByPeer?.set(peer, (row = this.cells.length / 2));
-    this.cells[2 * row] = heardAt;
-    this.cells[2 * row + 1] = bits;
+    const row = this.allocateRow(peer, index);
+    this.cells[ROW_SIZE * row] = heardAt;
+    this.cells[ROW_SIZE * row + 1] = bits;
   }
 
   name(peer: Peer, index: number): string | undefined {
@@ -168,34 +173,71 @@ export class PeerStates {
 
   /** Sets the name of a peer. The peer's flags must be nonzero. */
   setName(peer: Peer, index: number, name: string | undefined): void {
-    this.names ??= new Array<string | undefined>(this.cells.length / 2);
+    this.names ??= new Array<string | undefined>(this.cells.length / ROW_SIZE);
     this.names[this.rowOf(peer, index)] = name;
   }
 
-  /** Inserts a row for a peer that was added at `index`. `state` is the result of `remove`, or empty for a new peer. */
-  insert(index: number, state: readonly number[]): void {
-    if (this.rowByPeer !== undefined) return;
-    this.cells.splice(2 * index, 0, state[0] ?? 0, state[1] ?? 0);
-    this.names?.splice(index, 0, undefined);
+  /** Returns the time of the first rumor that was sent to a peer since its last packet, or undefined if there is none. */
+  awaitedSince(peer: Peer, index: number): number | undefined {
+    const row = this.rowOf(peer, index);
+    const cell = row < 0 ? 0 : (this.cells[ROW_SIZE * row + 2] as number);
+    return cell <= 0 ? undefined : cell - 1;
   }
 
-  /**
-   * Removes a peer's row and returns its state for use with `insert`. If rows are allocated on first contact (sparse
-   * mode), the state is discarded.
-   */
+  setAwaitedSince(peer: Peer, index: number, time: number): void {
+    this.cells[ROW_SIZE * this.allocateRow(peer, index) + 2] = time + 1;
+  }
+
+  /** Returns the time at which a peer last responded to a rumor, or 0. The peer must have a row and not be awaited. */
+  respondedAt(peer: Peer, index: number): number {
+    return 0 - (this.cells[ROW_SIZE * this.rowOf(peer, index) + 2] as number);
+  }
+
+  /** Records the response to a rumor, which clears `awaitedSince`. */
+  setRespondedAt(peer: Peer, index: number, time: number): void {
+    this.cells[ROW_SIZE * this.allocateRow(peer, index) + 2] = 0 - time;
+  }
+
+  /** Returns the rate of a peer's unsolicited Statuses, in the encoding of reachability.ts. */
+  rate(peer: Peer, index: number): number {
+    const row = this.rowOf(peer, index);
+    return row < 0 ? 0 : (this.cells[ROW_SIZE * row + 3] as number);
+  }
+
+  setRate(peer: Peer, index: number, rate: number): void {
+    this.cells[ROW_SIZE * this.allocateRow(peer, index) + 3] = rate;
+  }
+
+  private allocateRow(peer: Peer, index: number): number {
+    const row = this.rowOf(peer, index);
+    if (row >= 0) return row;
+    this.rowByPeer?.set(peer, this.cells.length / ROW_SIZE);
+    return this.cells.push(...EMPTY_ROW) / ROW_SIZE - 1;
+  }
+
+  /** Inserts a row for a peer that was added at `index`. `state` is the result of `remove`, or empty for a new peer. */
+  insert(peer: Peer, index: number, state: readonly number[]): void {
+    if (this.rowByPeer === undefined) {
+      this.cells.splice(ROW_SIZE * index, 0, ...(state.length > 0 ? state : EMPTY_ROW));
+      this.names?.splice(index, 0, undefined);
+    } else if (state.length > 0) this.cells.splice(ROW_SIZE * this.allocateRow(peer, index), ROW_SIZE, ...state);
+  }
+
+  /** Removes a peer's row and returns its state, without the name, for use with `insert`. */
   remove(peer: Peer, index: number): readonly number[] {
     if (this.rowByPeer !== undefined) {
+      const row = this.rowOf(peer, index);
       this.clear(peer, index);
-      return [];
+      return row < 0 ? [] : this.cells.slice(ROW_SIZE * row, ROW_SIZE * (row + 1));
     }
     this.names?.splice(index, 1);
-    return this.cells.splice(2 * index, 2);
+    return this.cells.splice(ROW_SIZE * index, ROW_SIZE);
   }
 
   /** Resets the state at `index` after a new peer has taken that position in the list. */
   clear(peer: Peer, index: number): void {
     if (this.name(peer, index) !== undefined) this.setName(peer, index, undefined);
-    if (this.rowByPeer === undefined) this.cells[2 * index + 1] = 0;
+    if (this.rowByPeer === undefined) this.cells.fill(0, ROW_SIZE * index, ROW_SIZE * (index + 1));
     else this.rowByPeer.delete(peer);
   }
 }

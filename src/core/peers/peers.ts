@@ -19,16 +19,19 @@ import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
 import { PeerStates, PeerTable } from './peer-table.js';
+import { addSample, estimateReachability, type Reachability, startRate } from './reachability.js';
 
 /** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {
-  /** Per-peer state. Created when the first packet arrives. */
+  /** Per-peer state. Created when the first packet arrives or the first rumor is sent. */
   private states: PeerStates | undefined = undefined;
   private random: Random | undefined = undefined;
   /** Tracks the unvalidated peers. Created when the first peer needs validation. */
   private limiter: AmplificationLimiter | undefined = undefined;
   /** Cached value of `validated`, or undefined if it must be recomputed. */
   private validatedPeers: PeerList | undefined = undefined;
+  /** Time until which a Status may be a reaction to a recent rumor, in whole milliseconds. */
+  private busyUntil = 0;
   /** Maps a peer to the latest other peer that has stated the same name. Created when that first happens. */
   private moves: Map<Peer, Peer> | undefined = undefined;
 
@@ -57,8 +60,59 @@ export class Peers extends PeerTable {
    * all but the first packet of a datagram.
    */
   onPacket(peer: Peer, packet: Packet, bytes: number): void {
+    this.updateEvidence(peer, packet);
     this.recordReceive(peer, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
     this.limiter?.onPacket(packet, bytes, peer);
+  }
+
+  /** Records that a rumor was sent to a peer, which must acknowledge it. */
+  onRumorSent(peer: Peer): void {
+    const { now } = this.context;
+    this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
+    const index = this.indexOf(peer);
+    if (index >= 0 && this.states?.awaitedSince(peer, index) === undefined)
+      this.openStates().setAwaitedSince(peer, index, now);
+  }
+
+  /** Updates the evidence of a peer's reachability with a packet, before its receive time is recorded. */
+  private updateEvidence(peer: Peer, packet: Packet): void {
+    const { states } = this;
+    const { now } = this.context;
+    if (packet.kind === 'rumor') this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
+    const index = this.indexOf(peer);
+    if (states === undefined || index < 0) return;
+    const isAwaited = states.awaitedSince(peer, index) !== undefined;
+    const silence = now - (this.lastHeard(peer, index) ?? now);
+    // An outage says nothing about the peer's usual rate.
+    if (silence > MIN_STATUS_GAP_MS && this.reachability(peer, index, now) === 'unreachable')
+      states.setRate(peer, index, startRate(now));
+    else if (packet.kind === 'status' && !isAwaited && this.isUnsolicited(packet, peer, silence))
+      states.setRate(peer, index, addSample(states.rate(peer, index), now));
+    if (isAwaited) states.setRespondedAt(peer, index, now);
+  }
+
+  /**
+   * Returns whether a Status that follows `silence` milliseconds without packets was sent by the peer's anti-entropy
+   * timer. In case of doubt the result is false, because too few samples only delay the detection of a failure.
+   */
+  private isUnsolicited({ scope, fingerprints }: Status, peer: Peer, silence: number): boolean {
+    const { now } = this.context;
+    if (scope.kind === 'listed' && fingerprints === undefined) return false;
+    // With rumor mongering, any rumor can trigger a full Status. With trees, only a rumor that is sent to the peer can.
+    if (!this.hasCapability(peer, Capability.trees)) return silence > MIN_STATUS_GAP_MS && now >= this.busyUntil;
+    if (now - (this.states as PeerStates).respondedAt(peer, this.indexOf(peer)) < RUMOR_ECHO_MS) return false;
+    return silence > MIN_STATUS_GAP_MS || (scope.kind !== 'range' && fingerprints === undefined);
+  }
+
+  private reachability(peer: Peer, index: number, now: number): Reachability {
+    const { states } = this;
+    if (states === undefined) return 'unknown';
+    const evidence = {
+      heardAt: this.lastHeard(peer, index),
+      awaitedSince: states.awaitedSince(peer, index),
+      rate: states.rate(peer, index),
+    };
+    return estimateReachability(evidence, now, this.count, this.settings);
   }
 
   /**
@@ -266,7 +320,7 @@ export class Peers extends PeerTable {
       this.insertWithState(this.configured++, peer, state);
       this.setName(peer, name);
     }
-    return this.info(peer, true);
+    return this.info(peer, true, this.context.now);
   }
 
   remove(peer: Peer): boolean {
@@ -278,8 +332,8 @@ export class Peers extends PeerTable {
     return true;
   }
 
-  describe(): readonly PeerInfo[] {
-    return Array.from(this.all, (peer, at) => this.info(peer, at < this.configured));
+  describe(now: number): readonly PeerInfo[] {
+    return Array.from(this.all, (peer, at) => this.info(peer, at < this.configured, now));
   }
 
   /**
@@ -353,8 +407,14 @@ export class Peers extends PeerTable {
 
   private addHeard(peer: Peer): void {
     if (!this.has(peer)) this.discover(peer);
+    const states = this.openStates();
+    states.set(peer, this.indexOf(peer), this.context.now, HEARD | NEW);
+    states.setRate(peer, this.indexOf(peer), startRate(this.context.now));
+  }
+
+  private openStates(): PeerStates {
     this.states ??= new PeerStates(this.list.length, this.isView && this.list.length > MAX_DENSE_PEERS);
-    this.states.set(peer, this.indexOf(peer), this.context.now, HEARD | NEW);
+    return this.states;
   }
 
   private discover(peer: Peer): void {
@@ -419,7 +479,7 @@ export class Peers extends PeerTable {
   private insertWithState(at: number, peer: Peer, state: readonly number[]): void {
     this.validatedPeers = undefined;
     this.insertAt(at, peer);
-    this.states?.insert(at, state);
+    this.states?.insert(peer, at, state);
   }
 
   private removeWithState(at: number, peer: Peer): readonly number[] {
@@ -428,12 +488,13 @@ export class Peers extends PeerTable {
     return this.states?.remove(peer, at) ?? [];
   }
 
-  private info(peer: Peer, configured: boolean): PeerInfo {
+  private info(peer: Peer, configured: boolean, now: number): PeerInfo {
     const dialect = this.isDialectKnown(peer) ? this.dialect(peer) : undefined;
     return {
       peer,
       name: this.nameOf(peer),
       configured,
+      reachability: this.reachability(peer, this.indexOf(peer), now),
       heardAt: this.lastHeard(peer),
       dialect,
       capabilities: this.capabilities(peer),
@@ -453,12 +514,19 @@ export interface PeerInfo {
   /** The name that the peer has stated. Only Peerster nodes state their names. */
   readonly name?: string | undefined;
   readonly configured: boolean;
+  readonly reachability: Reachability;
   /** Monotonic time of the last packet from the peer, in milliseconds, or undefined if there was none. */
   readonly heardAt: number | undefined;
   /** The peer's packet dialect, or undefined until the peer has sent a Status. */
   readonly dialect: Dialect | undefined;
   readonly capabilities: number;
 }
+
+/** Time after a rumor during which Statuses are not counted as anti-entropy, because rumors trigger Statuses. */
+const RUMOR_ECHO_MS = 1_000;
+
+/** Minimum silence before a Status that is counted as anti-entropy. The other Statuses of an exchange follow sooner. */
+const MIN_STATUS_GAP_MS = 250;
 
 /** Maximum number of times that `pick` rejects a silent peer and tries again before it accepts one anyway. */
 const MAX_SILENT_DRAWS = 16;

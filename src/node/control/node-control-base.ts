@@ -1,6 +1,7 @@
 // The listener and shutdown handling that the UDP node and the emulator's nodes have in common.
 
-import type { Node } from '../../core/node.js';
+import type { Node, PeerInfo } from '../../core/node.js';
+import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 
@@ -21,6 +22,20 @@ export abstract class NodeControlBase {
   private lastVersion = -1;
 
   protected abstract readonly node: Node;
+
+  abstract command<T>(act: (node: Node) => T): T;
+
+  abstract resolve(address: string): Promise<Peer>;
+
+  async addPeer(address: string): Promise<PeerInfo | undefined> {
+    const peer = await this.resolve(address);
+    return this.command((node) => node.addPeer(peer));
+  }
+
+  async removePeer(address: string): Promise<boolean> {
+    const peer = await this.resolve(address);
+    return this.command((node) => node.removePeer(peer));
+  }
 
   /** Signal that is aborted with a CLOSED error when the node closes. */
   get closing(): AbortSignal {

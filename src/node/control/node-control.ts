@@ -33,7 +33,7 @@ export interface NodeView {
   readonly log: MessageLog;
   vector(): readonly Want[];
   nextId(origin: string): number;
-  listPeers(): readonly PeerInfo[];
+  listPeers(now: number): readonly PeerInfo[];
   readonly routes: { list(): readonly Route[] };
 }
 
@@ -141,6 +141,13 @@ export interface NodeControl {
    * which the node reaches the peer. Throws INVALID_ADDRESS if the network does not allow the change.
    */
   readonly beforePeerChange?: ((change: PeerChange, address: string) => Promise<string>) | undefined;
+  /**
+   * Adds all peers at an address as configured peers and returns the first. Returns undefined if the address belongs
+   * only to this node. Throws INVALID_ADDRESS or TOO_MANY_PEERS.
+   */
+  addPeer(address: string): Promise<PeerInfo | undefined>;
+  /** Removes all peers at an address, and returns whether there were any. Throws INVALID_ADDRESS. */
+  removePeer(address: string): Promise<boolean>;
   /** Converts a time on the node's monotonic clock to milliseconds since the Unix epoch. */
   wallTime(at: number): number;
   /** Signal that is aborted when the node starts to close. Open streams then end with UNAVAILABLE. */

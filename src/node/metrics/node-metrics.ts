@@ -1,6 +1,7 @@
 // The Prometheus metrics of a node and its process.
 
 import { collectDefaultMetrics } from 'prom-client';
+import { REACHABILITIES } from '../../core/peers/reachability.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
 import type { LogEntryKind } from '../../core/rumors/log.js';
@@ -127,7 +128,7 @@ function addPeerMetrics(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_peers',
-      help: 'Number of peers, by kind (configured or discovered) and state (active or unresponsive). A peer is unresponsive if no datagram has arrived from it recently.',
+      help: 'Number of peers, by kind (configured or discovered) and state (reachable, unreachable or unknown).',
       labelNames: ['kind', 'state'],
     },
     () => countPeers(control),
@@ -154,31 +155,14 @@ function addPeerMetrics(metrics: MetricRegistry, control: NodeControl): void {
 }
 
 function countPeers(control: NodeControl): readonly Sample[] {
-  const peers = control.query((node) => node.listPeers());
-  const activeSince = control.clock.now() - unresponsiveTimeout(control, peers.length);
+  const peers = control.query((node) => node.listPeers(control.clock.now()));
   return ['configured', 'discovered'].flatMap((kind) => {
     const ofKind = peers.filter(({ configured }) => configured === (kind === 'configured'));
-    const active = ofKind.filter(({ heardAt = Number.NEGATIVE_INFINITY }) => heardAt >= activeSince).length;
-    return [
-      { labels: { kind, state: 'active' }, value: active },
-      { labels: { kind, state: 'unresponsive' }, value: ofKind.length - active },
-    ];
+    return REACHABILITIES.map((state) => ({
+      labels: { kind, state },
+      value: ofKind.filter(({ reachability }) => reachability === state).length,
+    }));
   });
-}
-
-/** Lower bound of the timeout for unresponsive peers, which allows for a temporarily overloaded machine. */
-const MIN_UNRESPONSIVE_TIMEOUT_MS = 30_000;
-
-/**
- * Returns how long a peer must be silent before it counts as unresponsive, in milliseconds.
- *
- * Assume that the peer has `peers` neighbors, like this node. On average, it then sends this node a Status once every
- * `peers` anti-entropy periods. The probability that a healthy peer stays silent for ten times as long is about e^-10,
- * or 1 in 22,000.
- */
-function unresponsiveTimeout(control: NodeControl, peers: number): number {
-  const { antiEntropy } = control.query(({ settings }) => settings);
-  return Math.max(MIN_UNRESPONSIVE_TIMEOUT_MS, 10 * (antiEntropy || 1_000) * peers);
 }
 
 function addLog(metrics: MetricRegistry, control: NodeControl): void {

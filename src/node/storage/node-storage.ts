@@ -248,7 +248,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** Records the node's current peers and routes. Set `isLast` when the node is shutting down. */
   recordPeers(isLast = false): void {
     const { host: node } = this;
-    node?.step((core) => this.peerStore.record(core, (peer) => node.nameOf(peer), isLast));
+    node?.step((core) => this.peerStore.record(core, node, isLast));
   }
 
   /**

@@ -7,6 +7,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { RestoredOrigin } from '../../core/rumors/log.js';
 import type { LogStore } from './log/log-store.js';
+import type { StorageHost } from './storage-host.js';
 
 const PEER_PREFIX = 'peer/';
 const ORIGIN_PREFIX = 'origin/';
@@ -21,6 +22,8 @@ const MIN_RECORDED_ID_ADVANCE = 256;
 
 /** These values are part of the on-disk log format, which is why `learnt` keeps its British spelling. */
 type PeerKind = 'configured' | 'learnt';
+
+type PeerNames = Pick<StorageHost, 'nameOf' | 'hostnames'>;
 
 interface StoredOrigin {
   readonly nextId: number;
@@ -82,12 +85,12 @@ export class PeerStore {
   /**
    * Records the peers and origins that have changed since the last call.
    *
-   * @param nameOf Returns the address of a configured peer as the user wrote it.
+   * @param names Provides the addresses of the configured peers as the user wrote them.
    * @param isLast Whether the node is shutting down, in which case even small advances of an origin's next ID are
    *   recorded.
    */
-  record(node: Node, nameOf: (peer: Peer) => string, isLast: boolean): void {
-    this.recordPeers(this.listKnownPeers(node, nameOf));
+  record(node: Node, names: PeerNames, isLast: boolean): void {
+    this.recordPeers(this.listKnownPeers(node, names));
     this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.losses);
     const isKeyStored = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
     for (const origin of node.listOriginsBeyondLog(isKeyStored))
@@ -98,11 +101,12 @@ export class PeerStore {
    * Returns the peers to restore after a restart: peers that the user added at run time, and discovered peers with a
    * validated address.
    */
-  private listKnownPeers(node: Node, nameOf: (peer: Peer) => string): ReadonlyMap<string, PeerKind> {
+  private listKnownPeers(node: Node, names: PeerNames): ReadonlyMap<string, PeerKind> {
     const known = new Map<string, PeerKind>();
+    for (const name of names.hostnames?.() ?? []) if (!this.given.has(name)) known.set(name, 'configured');
     for (const { peer, configured, heardAt } of node.listPeers()) {
       const address = formatAddress(peer);
-      const name = configured ? nameOf(peer) : address;
+      const name = configured ? names.nameOf(peer) : address;
       if (configured && !this.given.has(name)) known.set(name, 'configured');
       else if (!node.isUnvalidated(peer) && (heardAt !== undefined || this.peers.has(address)))
         known.set(address, 'learnt');

@@ -14,6 +14,8 @@ export interface StorageHost {
   step(act: (node: Node) => void): void;
   /** Returns the address of a configured peer as the user wrote it, either `ip:port` or `host:port`. */
   nameOf(peer: Peer): string;
+  /** Returns the configured host names as `host:port`, including names that do not resolve at the moment. */
+  hostnames?(): readonly string[];
   /** Asks the host to call `NodeStorage.flush` soon, even if the node is otherwise idle. */
   requestFlush(): void;
   /** Called when more messages are saved and therefore visible to readers. */

@@ -28,17 +28,17 @@ import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
-import { type Address, isUnspecified, parseAddress, parsePeerList } from './addresses/address.js';
+import { type Address, canonicalHost, isUnspecified, parseAddress, parsePeerList } from './addresses/address.js';
 import { AddressBook, type UdpPeer } from './addresses/address-book.js';
 import {
   OwnAddresses,
   parseNumericAddress,
   resolveAdvertisedAddress,
   resolveBindAddress,
-  tryResolveHost,
+  resolvePeers,
 } from './addresses/hosts.js';
 import { listInterfaces } from './addresses/interfaces.js';
-import { SYSTEM_CLOCK } from './system-clock.js';
+import { SYSTEM_CLOCK, timeoutSignal } from './system-clock.js';
 import { UdpNode } from './udp-node.js';
 import { type DatagramTransport, UdpSocket } from './udp-socket.js';
 
@@ -56,7 +56,8 @@ export interface UdpNodeOptions {
   /** Address to advertise to other nodes, if it differs from the bound address. Port 0 stands for the bound port. */
   readonly advertise?: string | undefined;
   /**
-   * Addresses of the initial peers, as `host:port`. Host names that do not resolve yet are retried in the background.
+   * Addresses of the initial peers, as `host:port`. A host name stands for all of its addresses except the node's own,
+   * and is resolved again periodically.
    */
   readonly peers?: readonly string[] | undefined;
   /**
@@ -197,11 +198,8 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {
     const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
-    const hosts = await Promise.all(configured.map((address) => tryResolveHost(address, socket.address, report)));
-    const resolved = configured.map(({ port }, index) =>
-      hosts[index] === undefined ? undefined : book.intern(hosts[index], port),
-    );
-    const peers = resolved.filter((peer) => peer !== undefined);
+    const startupPeers = await resolveStartupPeers(configured, socket.address, book);
+    const peers = startupPeers.flatMap(({ resolved }) => (resolved instanceof Error ? [] : resolved));
     pinned = () => [...peers, ...storedPeers.values()];
     const info = {
       name: options.isNamedByAddress
@@ -218,15 +216,45 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       addressOf: formatAddress,
       open: (address) => parseNumericAddress(address, socket.address),
     };
-    const node = new UdpNode({ ...options, volume, storage, logDisk, info, peers, socket, book, signing, connections });
+    const advertisedHost = options.advertised && canonicalHost(advertised.host);
+    const node = new UdpNode({
+      ...options,
+      volume,
+      storage,
+      logDisk,
+      info,
+      peers,
+      startupPeers,
+      advertisedHost,
+      socket,
+      book,
+      signing,
+      connections,
+    });
     pinned = () => node.pinnedPeers();
-    configured.forEach((address, index) => address.family === 0 && node.watchHostname(address, resolved[index]));
     return node;
   } catch (error) {
     await storage?.close();
     if (volume !== undefined) closeVolume(volume);
     throw error;
   }
+}
+
+/** Timeout for the lookups at startup. They are retried later, so that a node can start while its DNS server is down. */
+const STARTUP_LOOKUP_TIMEOUT_MS = 2_000;
+
+/** Resolves the configured addresses. A failed lookup yields its error, but an unusable numeric address throws. */
+function resolveStartupPeers(addresses: readonly Address[], bound: Address, book: AddressBook) {
+  const signal = timeoutSignal(STARTUP_LOOKUP_TIMEOUT_MS);
+  return Promise.all(
+    addresses.map(async (address) => ({
+      address,
+      resolved: await resolvePeers(address, bound, book, signal).catch((error: Error) => {
+        if (address.family !== 0) throw error;
+        return error;
+      }),
+    })),
+  );
 }
 
 /**

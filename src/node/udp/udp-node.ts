@@ -13,7 +13,7 @@
 // datagram.
 
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
-import type { Node } from '../../core/node.js';
+import type { Node, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -33,7 +33,8 @@ import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
 import { type Address, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
-import { HostnameResolver, resolveHost } from './addresses/hosts.js';
+import { ConfiguredPeers } from './addresses/configured-peers.js';
+import { resolvePeers } from './addresses/hosts.js';
 import { MAX_TIMER_DELAY_MS, SYSTEM_CLOCK } from './system-clock.js';
 import {
   type DatagramTransport,
@@ -60,7 +61,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     () => this.flush(),
     () => this.endpoint.wake(this.clock.now()),
   );
-  private readonly hostnames: HostnameResolver;
+  private readonly configuredPeers: ConfiguredPeers;
   private readonly fileStore: FileStore;
   private readonly dropsAtStart = receiveBufferErrorCount();
   private socket: UdpSocket;
@@ -89,7 +90,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
     if (parts.volume !== undefined) void this.node.files;
     this.oldestRecorded = this.endpoint.node.log.oldest;
-    this.hostnames = this.makeHostnameResolver();
+    this.configuredPeers = this.makeConfiguredPeers();
+    for (const { address, resolved } of parts.startupPeers) this.configuredPeers.track(address, resolved);
     parts.storage?.attach(this.makeStorageHost());
     this.path = this.listen();
     this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
@@ -132,15 +134,16 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   }
 
   async resolve(text: string): Promise<UdpPeer> {
-    const address = parseAddress(text, 'peer');
-    const peer = await this.lookUp(address);
-    if (address.family === 0) this.hostnames.add(address, peer);
-    return peer;
+    const peers = await this.lookUp(parseAddress(text, 'peer'));
+    return peers.find(({ isSelf }) => !isSelf) ?? (peers[0] as UdpPeer);
   }
 
-  /** Starts tracking the host name of a configured peer, so that the name is resolved again if the peer goes silent. */
-  watchHostname(address: Address, peer: UdpPeer | undefined): void {
-    this.hostnames.add(address, peer);
+  override async addPeer(address: string): Promise<PeerInfo | undefined> {
+    return this.configuredPeers.add(parseAddress(address, 'peer'));
+  }
+
+  override async removePeer(address: string): Promise<boolean> {
+    return this.configuredPeers.remove(parseAddress(address, 'peer'));
   }
 
   wallTime(at: number): number {
@@ -153,7 +156,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.flushScheduler.stop();
     this.socket.close();
     this.closed = Promise.all([this.fileStore.close(), this.storage?.close()]).then(() => {});
-    this.hostnames.stop(); // Stop the resolver only after the storage has recorded the peers under their host names.
+    this.configuredPeers.stop(); // Stop only after the storage has recorded the peers under their host names.
     this.markClosed();
   }
 
@@ -206,8 +209,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private listen(): DatagramTransport {
     const { socket, parts } = this;
     const path = parts.wrapSocket?.(socket) ?? socket;
-    socket.onSendError = (host, port) => this.hostnames.suspect(this.book.intern(host, port));
     socket.onLimit = (name) => this.limits.record(name);
+    socket.selectSourceAddresses(parts.advertisedHost);
     path.receive((bytes, host, port) => this.onDatagram(bytes, host, port));
     return path;
   }
@@ -256,8 +259,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     );
   }
 
-  private async lookUp(address: Address): Promise<UdpPeer> {
-    return this.book.intern(await resolveHost(address, this.socket.address), address.port);
+  private lookUp(address: Address): Promise<readonly UdpPeer[]> {
+    return resolvePeers(address, this.socket.address, this.book, this.closing).finally(() =>
+      this.closing.throwIfAborted(),
+    );
   }
 
   private intern(peer: Peer | undefined): UdpPeer | undefined {
@@ -267,7 +272,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private makeStorageHost(): StorageHost {
     return {
       step: (act) => this.closing.aborted || this.runOrDefer(act),
-      nameOf: (peer) => this.hostnames.nameOf(peer as UdpPeer) ?? formatAddress(peer),
+      nameOf: (peer) => this.configuredPeers.nameOf(peer),
+      hostnames: () => this.configuredPeers.hostnames(),
       requestFlush: () => this.flushScheduler.requestFlush(),
       onSaved: () => {
         this.info.incarnation = (this.storage as NodeStorage).incarnation;
@@ -309,27 +315,20 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     });
   }
 
-  private makeHostnameResolver(): HostnameResolver {
-    return new HostnameResolver({
+  private makeConfiguredPeers(): ConfiguredPeers {
+    return new ConfiguredPeers({
       resolve: (address) => this.lookUp(address),
-      heardAt: (peer) => this.heardAt(peer),
-      onMoved: (from, to) => {
-        if (from !== undefined) this.runOrDefer((node) => node.removePeer(from));
-        this.runOrDefer((node) => node.addPeer(to));
-      },
+      node: this.node,
+      command: (act) => this.command(act),
+      isRunning: () => this.backlog === undefined,
       report: this.parts.report,
     });
-  }
-
-  private heardAt(peer: UdpPeer): number | undefined | 'gone' {
-    const info = this.endpoint.node.listPeers().find((each) => each.peer === peer);
-    return info?.configured ? info.heardAt : 'gone';
   }
 
   /** Yields the peers that must not be evicted from the address book. */
   *pinnedPeers(): Iterable<UdpPeer> {
     yield* this.endpoint.node.neighbors as readonly UdpPeer[];
-    yield* this.hostnames.peers();
+    yield* this.configuredPeers.peers();
   }
 }
 
@@ -340,6 +339,10 @@ interface UdpNodeParts {
   readonly seed: number;
   readonly memory: number;
   readonly peers: readonly UdpPeer[];
+  /** The configured addresses, each with its part of `peers` or with the error of a failed lookup. */
+  readonly startupPeers: readonly { readonly address: Address; readonly resolved: readonly UdpPeer[] | Error }[];
+  /** The numeric host that the user chose to advertise, if any. */
+  readonly advertisedHost: string | undefined;
   readonly socket: UdpSocket;
   readonly wrapSocket: ((socket: UdpSocket) => DatagramTransport) | undefined;
   readonly book: AddressBook;

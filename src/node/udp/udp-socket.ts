@@ -7,8 +7,9 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { readProcFile } from '../proc-file.js';
-import { type Address, canonicalHost, isLoopback } from './addresses/address.js';
+import { type Address, canonicalHost, isLoopback, isUnspecified } from './addresses/address.js';
 import type { UdpPeer } from './addresses/address-book.js';
+import { SourceSockets } from './source-sockets.js';
 
 /**
  * A bound UDP socket. Send errors are counted and reported but never thrown. If too many sends are pending, further
@@ -17,10 +18,13 @@ import type { UdpPeer } from './addresses/address-book.js';
 export class UdpSocket {
   /** Number of datagrams that could not be sent. */
   sendErrorCount = 0;
-  /** Called with the destination of each send that the operating system rejects. */
-  onSendError: ((host: string, port: number) => void) | undefined;
   /** Called for each datagram that is dropped because too many sends are pending. */
   onLimit: ((name: LimitName) => void) | undefined;
+  private onDatagram: OnDatagram | undefined;
+  private sources: SourceSockets | undefined;
+  private scanTimer: NodeJS.Timeout | undefined;
+  /** Whether the socket was bound with SO_REUSEADDR, so that `sources` can bind the same port. */
+  private isShared = false;
   private closed = false;
   private pendingSends = 0;
   private pendingBytes = 0;
@@ -32,7 +36,7 @@ export class UdpSocket {
   };
 
   private constructor(
-    private readonly socket: Socket,
+    private socket: Socket,
     readonly address: Address,
     private readonly report: DiagnosticReporter,
   ) {}
@@ -44,23 +48,62 @@ export class UdpSocket {
    */
   static open(at: Address, report: DiagnosticReporter): UdpSocket {
     const family = at.family === 6 ? 6 : 4;
-    const socket = createSocket({
-      type: family === 6 ? 'udp6' : 'udp4',
-      // The default lookup is asynchronous and would delay the bind and every send. No lookup is needed because all
-      // addresses are numeric.
-      lookup: (host, _options, done) => done(null, host, family),
-    });
-    bind(socket, at);
+    const socket = bind({ ...at, family }, false);
     const bound = { host: at.host, port: socket.address().port, family } as const;
     const udp = new UdpSocket(socket, bound, report);
-    udp.raiseReceiveBuffer();
-    socket.on('error', (error) => udp.onError(error));
+    udp.listenOn(socket);
+    udp.checkReceiveBuffer();
     return udp;
   }
 
   /** Registers the handler for incoming datagrams. Datagrams that are read before this call are dropped. */
   receive(onDatagram: OnDatagram): void {
-    this.socket.on('message', (bytes, source) => onDatagram(bytes, source.address, source.port));
+    this.onDatagram = onDatagram;
+  }
+
+  /**
+   * Makes a wildcard socket reply from the address that each peer contacted, and contact new peers from `advertised`
+   * if that host is local. Does nothing for a socket that is bound to one address.
+   */
+  selectSourceAddresses(advertised: string | undefined): void {
+    if (!isUnspecified(this.address.host)) return;
+    const sources = new SourceSockets(this.address, advertised, (host) => this.openSource(host));
+    this.sources = sources;
+    sources.update();
+    this.scanTimer = setInterval(() => sources.update(), INTERFACE_SCAN_INTERVAL_MS).unref();
+  }
+
+  /**
+   * Binds another socket to the same port. The wildcard socket is first bound without SO_REUSEADDR, which detects a
+   * port that is in use, and is replaced only on a machine that needs more sockets.
+   */
+  private openSource(host: string): Socket | undefined {
+    if (!this.isShared) {
+      this.isShared = true;
+      this.socket.close();
+      // A failure is fatal. It requires another program to bind the port between these two system calls.
+      this.socket = this.listenOn(bind(this.address, true));
+    }
+    try {
+      const isMapped = this.address.family === 6 && !host.includes(':');
+      return this.listenOn(bind({ ...this.address, host: isMapped ? `::ffff:${host}` : host }, true));
+    } catch {
+      // An IPv6 address cannot be bound during duplicate address detection. The wildcard socket serves it meanwhile.
+      return undefined;
+    }
+  }
+
+  private listenOn(socket: Socket): Socket {
+    try {
+      socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+    } catch {
+      // Some systems reject a large size instead of capping it. The default size is good enough.
+    }
+    socket.on('error', (error) => this.onError(error));
+    return socket.on('message', (bytes, { address, port }) => {
+      this.sources?.onDatagram(socket, address, port);
+      this.onDatagram?.(bytes, address, port);
+    });
   }
 
   /** Sends a datagram. The caller must not modify `bytes` afterward, because the send may be queued. */
@@ -73,19 +116,20 @@ export class UdpSocket {
     }
     this.pendingSends++;
     this.pendingBytes += bytes.length;
-    this.socket.send(bytes, to.port, to.target, this.onSent);
+    (this.sources?.socketFor(to) ?? this.socket).send(bytes, to.port, to.target, this.onSent);
   }
 
   close(): void {
     if (this.closed) return;
     this.closed = true;
+    clearInterval(this.scanTimer);
+    this.sources?.close();
     this.socket.close();
   }
 
   private onError(error: SendError): void {
     if (this.closed) return;
     this.sendErrorCount++;
-    if (error.address !== undefined && error.port !== undefined) this.onSendError?.(error.address, error.port);
     const now = performance.now();
     if (now - this.reportedAt < REPORT_INTERVAL_MS) return;
     this.reportedAt = now;
@@ -106,12 +150,7 @@ export class UdpSocket {
     return `${address.host} is a loopback address; to reach peers on other machines, start the node with -gossipAddr=${open}`;
   }
 
-  private raiseReceiveBuffer(): void {
-    try {
-      this.socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
-    } catch {
-      // Some systems reject a large size instead of capping it. The default size is good enough.
-    }
+  private checkReceiveBuffer(): void {
     // Linux reports twice the granted size to account for its bookkeeping overhead.
     const granted = this.socket.getRecvBufferSize() / (process.platform === 'linux' ? 2 : 1);
     if (granted >= RECEIVE_BUFFER_BYTES) return;
@@ -130,6 +169,8 @@ export class UdpSocket {
  * grant less.
  */
 export const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
+/** Interval between checks for added or removed local addresses. */
+const INTERFACE_SCAN_INTERVAL_MS = 5_000;
 /** Minimum interval between warnings about failed sends. */
 const REPORT_INTERVAL_MS = 10_000;
 
@@ -150,17 +191,24 @@ interface SendError extends Error {
 }
 
 /**
- * Binds the socket synchronously. With a synchronous `lookup`, binding has succeeded or failed by the time
+ * Creates a socket and binds it synchronously. With a synchronous `lookup`, binding has succeeded or failed by the time
  * `socket.bind` returns.
  */
-function bind(socket: Socket, { port, host }: Address): void {
+function bind({ port, host, family }: Address, reuseAddr: boolean): Socket {
+  const socket = createSocket({
+    type: family === 6 ? 'udp6' : 'udp4',
+    reuseAddr,
+    // The default lookup is asynchronous and would delay the bind and every send. No lookup is needed because all
+    // addresses are numeric.
+    lookup: (numeric, _options, done) => done(null, numeric, family),
+  });
   let failure: Error | undefined;
   const onBindError = (error: Error): void => void (failure = error);
   socket.once('error', onBindError);
   // Without `exclusive`, a cluster worker would bind asynchronously through the primary process.
   socket.bind({ port, address: host, exclusive: true });
   socket.off('error', onBindError);
-  if (failure === undefined) return;
+  if (failure === undefined) return socket;
   socket.close();
   throw bindError(failure, { port, host });
 }

@@ -1,5 +1,6 @@
 // NodeService for external nodes, which have no gRPC API of their own. Commands run the external program's client.
 // Queries are answered from the packets and output lines that the testbed has observed.
+
 import { createReadStream, createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -24,6 +25,7 @@ import { sanitizeFileName } from '../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { HashTreeBuilder } from '../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../core/hashing/hash.js';
+import { MIN_EVIDENCE_AGE_MS } from '../../core/peers/reachability.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { validateMessageText } from '../../core/protocol/validation.js';
 import * as api from '../../gen/peerster/v1/node.js';
@@ -160,7 +162,14 @@ export function createExternalNodeControl(engine: Engine, node: ExternalNode): R
     log: record.log,
     vector: () => inferredState.vector(),
     nextId: (origin) => inferredState.nextId(origin),
-    listPeers: () => record.peers().map((peer) => ({ ...peer, dialect: undefined, capabilities: 0 })),
+    listPeers: (now) =>
+      record.peers().map((peer) => ({
+        ...peer,
+        dialect: undefined,
+        capabilities: 0,
+        // The settings of an external node are unknown, so silence does not show that a peer is unreachable.
+        reachability: peer.heardAt !== undefined && now - peer.heardAt <= MIN_EVIDENCE_AGE_MS ? 'reachable' : 'unknown',
+      })),
     routes: { list: () => record.routeList() },
   };
   return {

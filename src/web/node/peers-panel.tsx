@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { readAll } from '../../../clients/typescript/src/values.js';
-import { type Peer, PeerDialect, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { type Peer, PeerDialect, PeerReachability, type Route } from '../../gen/web/peerster/v1/node_pb.js';
 import { CommandButton, CommandError, CommandForm, Table, TextField } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { formatAge } from '../ui/text.js';
@@ -18,6 +18,13 @@ const DIALECTS: Readonly<Record<PeerDialect, string>> = {
   [PeerDialect.COURSE]: 'course',
   [PeerDialect.REFERENCE]: 'reference',
   [PeerDialect.PEERSTER]: 'peerster',
+};
+
+const REACHABILITIES: Readonly<Record<PeerReachability, string>> = {
+  [PeerReachability.UNSPECIFIED]: '',
+  [PeerReachability.REACHABLE]: 'reachable',
+  [PeerReachability.UNREACHABLE]: 'unreachable',
+  [PeerReachability.UNKNOWN]: 'unknown',
 };
 
 /** Panel that lists a node's peers and routes, and lets the user add and remove peers. */
@@ -41,7 +48,11 @@ export function PeersPanel({ session, routes }: { readonly session: NodeSession;
         <p class="quiet">No peers yet. Add a peer, or wait for another node to contact this one.</p>
       )}
       {peers !== undefined && peers.length > 0 && (
-        <Table columns={['Peer', 'Type', 'Last seen', 'Dialect']} hasActions more={peers.length - MAX_DISPLAYED_PEERS}>
+        <Table
+          columns={['Peer', 'Name', 'Reachability', 'Type', 'Last seen', 'Dialect']}
+          hasActions
+          more={peers.length - MAX_DISPLAYED_PEERS}
+        >
           {peers.slice(0, MAX_DISPLAYED_PEERS).map((peer) => (
             <PeerRow key={peer.address} session={session} peer={peer} onRemoved={() => list.refresh()} />
           ))}
@@ -61,11 +72,13 @@ function PeerRow({
   readonly peer: Peer;
   readonly onRemoved: () => void;
 }) {
-  const { address, configured, lastHeardTime, dialect } = peer;
+  const { address, name, reachability, configured, lastHeardTime, dialect } = peer;
   const remove = (): Promise<void> => session.client.removePeer({ address }).then(onRemoved);
   return (
     <tr>
       <th scope="row">{session.names.nameOf(address)}</th>
+      <td dir="auto">{name}</td>
+      <td>{REACHABILITIES[reachability]}</td>
       <td>{configured ? 'configured' : 'discovered'}</td>
       <td>{lastHeardTime === undefined ? 'never' : formatAge(lastHeardTime)}</td>
       <td>{DIALECTS[dialect]}</td>

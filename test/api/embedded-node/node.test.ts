@@ -83,7 +83,11 @@ describe('EmbeddedNode', () => {
     await a.awaitRumors({ B: 1 });
     await a.awaitRumors(new Map([['B', 1]]), { timeout: 10_000 });
     expect(a.messages()[0]).toMatchObject({ origin: 'B', receivedFrom: b.gossipAddress });
-    expect(a.peers()).toEqual([{ address: b.gossipAddress, configured: false, lastHeard: expect.any(Date) as Date }]);
+    await expect.poll(() => a.peers()[0]?.name, { timeout: 10_000 }).toBe('B');
+    const lastHeard = expect.any(Date) as Date;
+    expect(a.peers()).toEqual([
+      { address: b.gossipAddress, name: 'B', configured: false, lastHeard, reachability: 'reachable' },
+    ]);
   });
 
   test('a node delivers a private message once it has learned a route to the destination', async () => {
@@ -206,7 +210,9 @@ describe('EmbeddedNode', () => {
     const node = await startNode('A');
     await node.addPeer('127.0.0.1:9');
     await node.addPeer(node.gossipAddress);
-    expect(node.peers()).toEqual([{ address: '127.0.0.1:9', configured: true, lastHeard: undefined }]);
+    expect(node.peers()).toEqual([
+      { address: '127.0.0.1:9', configured: true, lastHeard: undefined, reachability: 'unknown' },
+    ]);
     expect(await node.removePeer('127.0.0.1:9')).toBe(true);
     expect(await node.removePeer('127.0.0.1:9')).toBe(false);
     expect((await rejectionOf(node.addPeer('nowhere'))).reason).toBe('INVALID_ADDRESS');

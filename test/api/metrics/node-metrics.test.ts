@@ -68,8 +68,8 @@ describe('node metrics', () => {
     expect(valueOf(there, 'peerster_log_oldest_offset')).toBe(1);
     expect(valueOf(there, 'peerster_log_memory_bytes')).toBe('onetwothree'.length);
     expect(valueOf(there, 'peerster_routes')).toBe(1);
-    expect(valueOf(there, 'peerster_peers', { kind: 'discovered', state: 'active' })).toBe(1);
-    expect(valueOf(here, 'peerster_peers', { kind: 'configured', state: 'active' })).toBe(1);
+    expect(valueOf(there, 'peerster_peers', { kind: 'discovered', state: 'reachable' })).toBe(1);
+    expect(valueOf(here, 'peerster_peers', { kind: 'configured', state: 'reachable' })).toBe(1);
     const { packetsOut, bytesOut } = ann.node.counters.byKind.status;
     expect(valueOf(await ann.scrape(), 'peerster_datagrams_sent_total', { kind: 'status' })).toBeGreaterThanOrEqual(
       packetsOut,

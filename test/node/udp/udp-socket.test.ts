@@ -57,16 +57,31 @@ describe('UdpSocket', () => {
     expect(error.message).toContain('the address is not assigned to this machine');
   });
 
+  test.runIf(process.platform === 'linux')(
+    'a wildcard UdpSocket sends from the advertised address until the peer contacts another address',
+    async () => {
+      const [node, peer] = [socketAt('0.0.0.0:0'), socketAt('127.0.0.1:0')];
+      const { port } = node.address;
+      node.selectSourceAddresses('127.0.0.2');
+      const nextSource = () => new Promise((resolve) => peer.receive((_bytes, host) => resolve(host)));
+      node.send(new Uint8Array(1), peerOf(peer));
+      expect(await nextSource()).toBe('127.0.0.2');
+      node.receive((bytes) => node.send(bytes, peerOf(peer)));
+      for (const host of ['127.0.0.1', '127.0.0.2']) {
+        peer.send(new Uint8Array(1), new UdpPeer(host, port, host, false));
+        expect(await nextSource()).toBe(host);
+      }
+      expect(() => socketAt(`0.0.0.0:${port}`)).toThrow('the port is in use');
+    },
+  );
+
   test('UdpSocket counts a failed send and reports its destination', async () => {
     let onReport: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (onReport = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => onReport(text));
-    const failed: string[] = [];
-    socket.onSendError = (host, port) => failed.push(`${host}:${port}`);
     socket.send(new Uint8Array(70_000), peerOf(socket));
     expect(await message).toMatch(/^cannot send to 127\.0\.0\.1:\d+: EMSGSIZE \(failed sends so far: 1\)$/);
     expect(socket.sendErrorCount).toBe(1);
-    expect(failed).toEqual([`127.0.0.1:${socket.address.port}`]);
   });
 
   test('UdpSocket suggests the -gossipAddr flag when a socket bound to loopback sends to a remote host', async () => {

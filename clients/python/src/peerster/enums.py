@@ -103,6 +103,18 @@ class PeerDialect(_StrEnum):
     """The course encoding with Peerster's extensions."""
 
 
+class PeerReachability(_StrEnum):
+    """Whether a peer responds, as far as the node's existing traffic shows."""
+
+    UNSPECIFIED = "unspecified"
+    REACHABLE = "reachable"
+    """The peer has sent a packet, and its silence since then is not unusual."""
+    UNREACHABLE = "unreachable"
+    """The peer has not responded to a rumor, or has been silent for much longer than usual."""
+    UNKNOWN = "unknown"
+    """There is not enough traffic to decide."""
+
+
 class SyncMode(_StrEnum):
     """The point at which a node treats a message as stored."""
 

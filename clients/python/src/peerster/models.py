@@ -22,6 +22,7 @@ from peerster.enums import (
     ObstacleKind,
     Outcome,
     PeerDialect,
+    PeerReachability,
     SearchEndReason,
     SyncMode,
 )
@@ -88,12 +89,16 @@ class Peer:
         configured: True if a user added the peer, false if the node discovered it from a packet.
         last_heard_time: Time of the last packet from the peer. None if no packet has arrived.
         dialect: Packet encoding of the peer. UNSPECIFIED until the peer has sent a Status packet.
+        name: Name that the peer has announced. Empty if the name is unknown.
+        reachability: Whether the peer responds, as far as the existing traffic shows.
     """
 
     address: str
     configured: bool
     last_heard_time: datetime | None
     dialect: PeerDialect
+    name: str
+    reachability: PeerReachability
 
 
 @dataclass(frozen=True)

@@ -193,6 +193,56 @@ export function peerDialectToJSON(object: PeerDialect): string {
   }
 }
 
+/** Whether a peer responds. A node estimates this from its existing traffic and sends no probes. */
+export enum PeerReachability {
+  /** PEER_REACHABILITY_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  PEER_REACHABILITY_UNSPECIFIED = 0,
+  /** PEER_REACHABILITY_REACHABLE - The peer has sent a packet, and its silence since then is not unusual. */
+  PEER_REACHABILITY_REACHABLE = 1,
+  /** PEER_REACHABILITY_UNREACHABLE - The peer has not responded to a rumor, or has been silent for much longer than usual. */
+  PEER_REACHABILITY_UNREACHABLE = 2,
+  /** PEER_REACHABILITY_UNKNOWN - There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived. */
+  PEER_REACHABILITY_UNKNOWN = 3,
+  UNRECOGNIZED = -1,
+}
+
+export function peerReachabilityFromJSON(object: any): PeerReachability {
+  switch (object) {
+    case 0:
+    case "PEER_REACHABILITY_UNSPECIFIED":
+      return PeerReachability.PEER_REACHABILITY_UNSPECIFIED;
+    case 1:
+    case "PEER_REACHABILITY_REACHABLE":
+      return PeerReachability.PEER_REACHABILITY_REACHABLE;
+    case 2:
+    case "PEER_REACHABILITY_UNREACHABLE":
+      return PeerReachability.PEER_REACHABILITY_UNREACHABLE;
+    case 3:
+    case "PEER_REACHABILITY_UNKNOWN":
+      return PeerReachability.PEER_REACHABILITY_UNKNOWN;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return PeerReachability.UNRECOGNIZED;
+  }
+}
+
+export function peerReachabilityToJSON(object: PeerReachability): string {
+  switch (object) {
+    case PeerReachability.PEER_REACHABILITY_UNSPECIFIED:
+      return "PEER_REACHABILITY_UNSPECIFIED";
+    case PeerReachability.PEER_REACHABILITY_REACHABLE:
+      return "PEER_REACHABILITY_REACHABLE";
+    case PeerReachability.PEER_REACHABILITY_UNREACHABLE:
+      return "PEER_REACHABILITY_UNREACHABLE";
+    case PeerReachability.PEER_REACHABILITY_UNKNOWN:
+      return "PEER_REACHABILITY_UNKNOWN";
+    case PeerReachability.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** The reason why a file search ended. */
 export enum SearchEndReason {
   /** SEARCH_END_REASON_UNSPECIFIED - Default value. Indicates that the field is not set. */
@@ -857,6 +907,13 @@ export interface Peer {
     | undefined;
   /** The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected. */
   dialect: PeerDialect;
+  /**
+   * The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
+   * their names.
+   */
+  name: string;
+  /** Whether the peer responds, as far as the existing traffic shows. */
+  reachability: PeerReachability;
 }
 
 /** Request message for NodeService.SearchFiles. */
@@ -4269,7 +4326,7 @@ export const ListPeersResponse: MessageFns<ListPeersResponse> = {
 };
 
 function createBasePeer(): Peer {
-  return { address: "", configured: false, lastHeardTime: undefined, dialect: 0 };
+  return { address: "", configured: false, lastHeardTime: undefined, dialect: 0, name: "", reachability: 0 };
 }
 
 export const Peer: MessageFns<Peer> = {
@@ -4285,6 +4342,12 @@ export const Peer: MessageFns<Peer> = {
     }
     if (message.dialect !== 0) {
       writer.uint32(32).int32(message.dialect);
+    }
+    if (message.name !== "") {
+      writer.uint32(42).string(message.name);
+    }
+    if (message.reachability !== 0) {
+      writer.uint32(48).int32(message.reachability);
     }
     return writer;
   },
@@ -4334,6 +4397,22 @@ export const Peer: MessageFns<Peer> = {
             message.dialect = reader.int32() as any;
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reachability = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4356,6 +4435,8 @@ export const Peer: MessageFns<Peer> = {
         ? fromJsonTimestamp(object.last_heard_time)
         : undefined,
       dialect: isSet(object.dialect) ? peerDialectFromJSON(object.dialect) : 0,
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      reachability: isSet(object.reachability) ? peerReachabilityFromJSON(object.reachability) : 0,
     };
   },
 
@@ -4373,6 +4454,12 @@ export const Peer: MessageFns<Peer> = {
     if (message.dialect !== 0) {
       obj.dialect = peerDialectToJSON(message.dialect);
     }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.reachability !== 0) {
+      obj.reachability = peerReachabilityToJSON(message.reachability);
+    }
     return obj;
   },
 
@@ -4387,6 +4474,8 @@ export const Peer: MessageFns<Peer> = {
       ? Timestamp.fromPartial(object.lastHeardTime)
       : undefined;
     message.dialect = object.dialect ?? 0;
+    message.name = object.name ?? "";
+    message.reachability = object.reachability ?? 0;
     return message;
   },
 };
@@ -7917,6 +8006,10 @@ export const NodeServiceDefinition = {
      * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
      * effect. A node with a data directory keeps the peer across restarts.
      *
+     * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+     * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+     * name and are silent.
+     *
      * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
      * links the two nodes, and faults apply to the new link.
      *
@@ -7938,7 +8031,7 @@ export const NodeServiceDefinition = {
      *
      * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
      * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
-     * other as a peer.
+     * other as a peer. Removing a host name removes all of its addresses.
      *
      * Errors:
      *
@@ -8256,6 +8349,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
    * effect. A node with a data directory keeps the peer across restarts.
    *
+   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+   * name and are silent.
+   *
    * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
    * links the two nodes, and faults apply to the new link.
    *
@@ -8270,7 +8367,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
    * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
-   * other as a peer.
+   * other as a peer. Removing a host name removes all of its addresses.
    *
    * Errors:
    *
@@ -8518,6 +8615,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
    * effect. A node with a data directory keeps the peer across restarts.
    *
+   * A host name stands for all of its addresses except the node's own, and the response contains the first of those
+   * peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+   * name and are silent.
+   *
    * In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
    * links the two nodes, and faults apply to the new link.
    *
@@ -8532,7 +8633,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
    * again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
-   * other as a peer.
+   * other as a peer. Removing a host name removes all of its addresses.
    *
    * Errors:
    *

@@ -1,37 +1,49 @@
-// DNS resolution of peer addresses, and discovery of the node's own addresses.
-//
-// `HostnameResolver` periodically resolves the names of silent peers again, so that a node can follow a peer whose IP
-// address changes, for example after a container restart. `OwnAddresses` prevents a node from adding itself as a peer.
+// DNS resolution of addresses, and discovery of the node's own addresses. `OwnAddresses` prevents a node from adding
+// itself as a peer.
 
-import { lookup } from 'node:dns/promises';
-import { setTimeout } from 'node:timers/promises';
 import { formatAddress } from '../../../core/protocol/address.js';
-import type { DiagnosticReporter } from '../../logging/logger.js';
 import { type Address, canonicalHost, invalidAddress, isUnspecified, parseAddress } from './address.js';
-import type { UdpPeer } from './address-book.js';
+import type { AddressBook, UdpPeer } from './address-book.js';
 import { listInterfaces } from './interfaces.js';
+import { lookUpHost } from './lookup.js';
+
+/** A non-empty list of numeric hosts. */
+type Hosts = readonly [string, ...string[]];
 
 /**
- * Timeout for a DNS lookup at startup. Slow lookups are retried later, so that a node can start while its DNS server is
- * down.
- */
-const RESOLVE_TIMEOUT_MS = 1_000;
-
-/**
- * Resolves an address to a numeric host that a socket bound to `bound` can reach.
+ * Resolves an address to all numeric hosts that a socket bound to `bound` can reach, in the system's order of
+ * preference.
  *
  * @throws INVALID_ADDRESS if the name does not resolve or the address families do not match.
  */
-export async function resolveHost(address: Address, bound: Address): Promise<string> {
-  if (address.family !== 0) return checkFamily(address, bound);
+export async function resolveHosts(address: Address, bound: Address, signal?: AbortSignal): Promise<Hosts> {
+  if (address.family !== 0) return [checkFamily(address, bound)];
   // A socket that is bound to `::` can also reach IPv4 hosts through IPv4-mapped addresses.
   const family = bound.family === 4 ? 4 : isUnspecified(bound.host) ? 0 : 6;
-  try {
-    return (await lookup(address.host, { family })).address;
-  } catch (error) {
-    const reason = (error as { code?: string }).code ?? String(error);
-    throw invalidAddress(formatAddress(address), `cannot resolve host ${address.host} (${reason})`);
-  }
+  const result = await lookUpHost({ host: address.host, family }, signal);
+  const [first, ...others] = new Set(result.hosts);
+  if (first !== undefined) return [first, ...others];
+  const reason = result.hosts === undefined ? result.code : 'ENODATA';
+  throw invalidAddress(formatAddress(address), `cannot resolve host ${address.host} (${reason})`);
+}
+
+/**
+ * Resolves an address to a non-empty list of peers, which may include this node. Wildcard and multicast addresses are
+ * skipped, because DNS filters return them for blocked names.
+ *
+ * @throws INVALID_ADDRESS.
+ */
+export async function resolvePeers(
+  address: Address,
+  bound: Address,
+  book: AddressBook,
+  signal?: AbortSignal,
+): Promise<readonly UdpPeer[]> {
+  const { port } = address;
+  const hosts = await resolveHosts(address, bound, signal);
+  const usable = hosts.filter((host) => parseNumericAddress(formatAddress({ host, port }), bound) !== undefined);
+  if (usable.length > 0) return usable.map((host) => book.intern(host, port));
+  throw invalidAddress(formatAddress(address), `${address.host} resolves to ${hosts[0]}, which cannot identify a peer`);
 }
 
 /**
@@ -47,27 +59,6 @@ export function parseNumericAddress(text: string, bound: Address): Pick<Address,
   }
 }
 
-/**
- * Resolves an address like `resolveHost`, but logs a warning and returns undefined if the DNS lookup fails or times
- * out. The caller should retry later. An unreachable numeric address still throws.
- */
-export async function tryResolveHost(
-  address: Address,
-  bound: Address,
-  report: DiagnosticReporter,
-): Promise<string | undefined> {
-  if (address.family !== 0) return resolveHost(address, bound);
-  const timeout = setTimeout(RESOLVE_TIMEOUT_MS, undefined, { ref: false }).then(() =>
-    Promise.reject(new Error('timed out waiting for the DNS lookup')),
-  );
-  try {
-    return await Promise.race([resolveHost(address, bound), timeout]);
-  } catch (error) {
-    report('warn', `${(error as Error).message}; retrying`, { address: formatAddress(address) });
-    return undefined;
-  }
-}
-
 function checkFamily(address: Address, bound: Address): string {
   const mapped = address.host.startsWith('::ffff:');
   const reachable =
@@ -77,87 +68,6 @@ function checkFamily(address: Address, bound: Address): string {
   if (reachable) return address.host;
   const kind = bound.family === 4 ? 'IPv4' : 'IPv6';
   throw invalidAddress(formatAddress(address), `this node gossips over ${kind} only (${formatAddress(bound)})`);
-}
-
-/** Interval between checks for silent peers. */
-const CHECK_INTERVAL_MS = 5_000;
-/** Time without a datagram from a peer after which the peer's host name is resolved again. */
-const SILENCE_TIMEOUT_MS = 10_000;
-
-interface HostnameResolverOptions {
-  readonly resolve: (address: Address) => Promise<UdpPeer>;
-  /**
-   * Returns the monotonic time of the last datagram from a peer, undefined if there was none, or `'gone'` if the peer
-   * is no longer configured.
-   */
-  readonly heardAt: (peer: UdpPeer) => number | undefined | 'gone';
-  /** Called when a host name resolves for the first time or resolves to a different address. */
-  readonly onMoved: (from: UdpPeer | undefined, to: UdpPeer) => void;
-  readonly report: DiagnosticReporter;
-}
-
-interface TrackedHostname {
-  readonly address: Address;
-  peer: UdpPeer | undefined;
-  suspect: boolean;
-}
-
-/** Tracks the peers that were configured by host name, and resolves a name again while its peer is silent. */
-export class HostnameResolver {
-  private readonly entries = new Map<string, TrackedHostname>();
-  private timer: NodeJS.Timeout | undefined;
-
-  constructor(private readonly options: HostnameResolverOptions) {}
-
-  /**
-   * Starts tracking a host name. `peer` is the current result of resolving the name, or undefined if the lookup failed.
-   */
-  add(address: Address, peer: UdpPeer | undefined): void {
-    this.entries.set(formatAddress(address), { address, peer, suspect: false });
-    this.timer ??= setInterval(() => void this.check(), CHECK_INTERVAL_MS).unref();
-  }
-
-  *peers(): Iterable<UdpPeer> {
-    for (const { peer } of this.entries.values()) if (peer !== undefined) yield peer;
-  }
-
-  /**
-   * Returns the `host:port` that the user wrote for a peer, or undefined if the peer was not configured by host name.
-   */
-  nameOf(peer: UdpPeer): string | undefined {
-    for (const [name, entry] of this.entries) if (entry.peer === peer) return name;
-    return undefined;
-  }
-
-  /** Marks a peer after a failed send, so that the next check resolves its host name again. */
-  suspect(peer: UdpPeer): void {
-    for (const entry of this.entries.values()) if (entry.peer === peer) entry.suspect = true;
-  }
-
-  /** Resolves the host names of silent peers again. */
-  async check(): Promise<void> {
-    await Promise.all([...this.entries].map(([name, entry]) => this.checkOne(name, entry)));
-  }
-
-  stop(): void {
-    clearInterval(this.timer);
-    this.entries.clear();
-  }
-
-  private async checkOne(name: string, entry: TrackedHostname): Promise<void> {
-    if (entry.peer !== undefined) {
-      const heardAt = this.options.heardAt(entry.peer);
-      if (heardAt === 'gone') return void this.entries.delete(name);
-      if (!entry.suspect && heardAt !== undefined && performance.now() - heardAt < SILENCE_TIMEOUT_MS) return;
-    }
-    entry.suspect = false;
-    const resolved = await this.options.resolve(entry.address).catch(() => undefined);
-    if (resolved === undefined || resolved === entry.peer || this.entries.get(name) !== entry) return;
-    const before = entry.peer;
-    entry.peer = resolved;
-    this.options.report('info', `${name} now resolves to ${formatAddress(resolved)}`);
-    this.options.onMoved(before, resolved);
-  }
 }
 
 /**
@@ -201,7 +111,7 @@ export class OwnAddresses {
 export async function resolveBindAddress(text: string): Promise<Address> {
   const address = parseAddress(text, 'bind');
   if (address.family !== 0) return address;
-  const host = await resolveHost(address, { host: '::', port: 0, family: 6 });
+  const [host] = await resolveHosts(address, { host: '::', port: 0, family: 6 });
   return { host, port: address.port, family: host.includes(':') ? 6 : 4 };
 }
 
@@ -210,7 +120,7 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
   const family = bound.family === 6 ? 6 : 4;
   if (configured === undefined)
     return { ...bound, host: isUnspecified(bound.host) ? routableHost(family) : bound.host };
-  const host = await resolveHost(configured, { host: '::', port: 0, family: 6 });
+  const [host] = await resolveHosts(configured, { host: '::', port: 0, family: 6 });
   return { host, port: configured.port === 0 ? bound.port : configured.port, family };
 }
 
@@ -229,7 +139,8 @@ export function routableHost(family: 4 | 6): string {
   return family === 4 ? '127.0.0.1' : '::1';
 }
 
-function localHosts(): ReadonlySet<string> {
+/** Returns the addresses of all network interfaces. */
+export function localHosts(): ReadonlySet<string> {
   const hosts = new Set<string>();
   for (const [name, list] of Object.entries(listInterfaces())) {
     for (const { address } of list ?? []) hosts.add(address.startsWith('fe80:') ? `${address}%${name}` : address);

@@ -16,7 +16,7 @@ import type { Want } from '../../../core/protocol/packet.js';
 import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
-import { resolveHost } from '../../../node/udp/addresses/hosts.js';
+import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
@@ -490,7 +490,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     if (known !== undefined) return known;
     try {
       const address = parseAddress(text, 'peer');
-      const peer = { host: await resolveHost(address, { host: '0.0.0.0', port: 0, family: 4 }), port: address.port };
+      const [host] = await resolveHosts(address, { host: '0.0.0.0', port: 0, family: 4 });
+      const peer = { host, port: address.port };
       return this.nodeByAddress.get(formatAddress(peer)) ?? this.nodeOf(peer);
     } catch {
       return undefined;

@@ -135,6 +135,34 @@ PEER_DIALECT_PEERSTER: PeerDialect.ValueType  # 3
 """The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions."""
 global___PeerDialect = PeerDialect
 
+class _PeerReachability:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _PeerReachabilityEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_PeerReachability.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    PEER_REACHABILITY_UNSPECIFIED: _PeerReachability.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    PEER_REACHABILITY_REACHABLE: _PeerReachability.ValueType  # 1
+    """The peer has sent a packet, and its silence since then is not unusual."""
+    PEER_REACHABILITY_UNREACHABLE: _PeerReachability.ValueType  # 2
+    """The peer has not responded to a rumor, or has been silent for much longer than usual."""
+    PEER_REACHABILITY_UNKNOWN: _PeerReachability.ValueType  # 3
+    """There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
+
+class PeerReachability(_PeerReachability, metaclass=_PeerReachabilityEnumTypeWrapper):
+    """Whether a peer responds. A node estimates this from its existing traffic and sends no probes."""
+
+PEER_REACHABILITY_UNSPECIFIED: PeerReachability.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+PEER_REACHABILITY_REACHABLE: PeerReachability.ValueType  # 1
+"""The peer has sent a packet, and its silence since then is not unusual."""
+PEER_REACHABILITY_UNREACHABLE: PeerReachability.ValueType  # 2
+"""The peer has not responded to a rumor, or has been silent for much longer than usual."""
+PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
+"""There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
+global___PeerReachability = PeerReachability
+
 class _SearchEndReason:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -1135,12 +1163,20 @@ class Peer(google.protobuf.message.Message):
     CONFIGURED_FIELD_NUMBER: builtins.int
     LAST_HEARD_TIME_FIELD_NUMBER: builtins.int
     DIALECT_FIELD_NUMBER: builtins.int
+    NAME_FIELD_NUMBER: builtins.int
+    REACHABILITY_FIELD_NUMBER: builtins.int
     address: builtins.str
     """The peer's gossip address, as `ip:port`."""
     configured: builtins.bool
     """True if a user added the peer. False if the node discovered the peer from an incoming packet."""
     dialect: global___PeerDialect.ValueType
     """The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected."""
+    name: builtins.str
+    """The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
+    their names.
+    """
+    reachability: global___PeerReachability.ValueType
+    """Whether the peer responds, as far as the existing traffic shows."""
     @property
     def last_heard_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """The time at which the node last received a packet from the peer. Unset if no packet has been received."""
@@ -1152,9 +1188,11 @@ class Peer(google.protobuf.message.Message):
         configured: builtins.bool = ...,
         last_heard_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         dialect: global___PeerDialect.ValueType = ...,
+        name: builtins.str = ...,
+        reachability: global___PeerReachability.ValueType = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["last_heard_time", b"last_heard_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]) -> None: ...
 
 global___Peer = Peer
 

@@ -219,6 +219,10 @@ class NodeServiceServicer(object):
         If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
         effect. A node with a data directory keeps the peer across restarts.
 
+        A host name stands for all of its addresses except the node's own, and the response contains the first of those
+        peers. The node resolves the name again periodically, adds new addresses, and removes addresses that have left the
+        name and are silent.
+
         In a testbed network, the peer must be a node of the same network, and its name also serves as an address. The call
         links the two nodes, and faults apply to the new link.
 
@@ -236,7 +240,7 @@ class NodeServiceServicer(object):
 
         The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
         again as a discovered peer. In a testbed network, the link between the two nodes is removed when neither has the
-        other as a peer.
+        other as a peer. Removing a host name removes all of its addresses.
 
         Errors:
 

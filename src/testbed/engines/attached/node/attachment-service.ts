@@ -36,7 +36,7 @@ import { type Fault, NodeState } from '../../../../gen/peerster/v1alpha/network.
 import type { NodeControl } from '../../../../node/control/node-control.js';
 import { parseAddress } from '../../../../node/udp/addresses/address.js';
 import { createPeer } from '../../../../node/udp/addresses/address-book.js';
-import { resolveHost } from '../../../../node/udp/addresses/hosts.js';
+import { resolveHosts } from '../../../../node/udp/addresses/hosts.js';
 import { VERSION } from '../../../../version.js';
 import { DROP } from '../../../scenario/links/link-rule.js';
 import { readFaultKind, readLinkSelection, readRestartMemory } from '../../fault-messages.js';
@@ -113,7 +113,8 @@ async function resolve(
   node: AttachableNode,
 ): Promise<AttachedNeighbor> {
   const [parsed, bound] = [parseAddress(address, 'peer'), node.boundAddress];
-  return { name, peer: createPeer(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
+  const [host] = await resolveHosts(parsed, bound);
+  return { name, peer: createPeer(host, parsed.port, bound.family === 6 ? 6 : 4) };
 }
 
 function readFault({ id, selection, kind }: Fault): AttachedNetworkView['faults'][number] {
