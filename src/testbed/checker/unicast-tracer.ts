@@ -241,6 +241,11 @@ export class UnicastTracer implements NetworkObserver {
   private onRequest({ origin: node, destination: source, hashValue, more }: DataRequest, hop: Hop): void {
     const isFromOrigin = this.engine.names[hop.from] === node;
     for (const hash of [hashValue, ...more].map(toHex)) {
+      const served = this.findServed(node, source, hash, hop);
+      if (served !== undefined) {
+        served.latest.request = withHop(served.latest.request, hop);
+        continue;
+      }
       const key = `${hash} ${node}`;
       const blocks = this.pending.get(key) ?? [];
       let block = blocks.find((each) => each.source === source);
@@ -256,11 +261,20 @@ export class UnicastTracer implements NetworkObserver {
     }
   }
 
+  /** Returns the last block that arrived if `hop` is one of its earlier hops, which an attached node reported late. */
+  private findServed(node: string, source: string, hash: string, hop: Hop): PendingBlock | undefined {
+    const block = this.served.get(`${node}\n${source}`);
+    const isEarlier = block?.hash === hash && block.latest.reply.some(({ sentAt }) => hop.sentAt < sentAt);
+    return isEarlier ? block : undefined;
+  }
+
   private onReply(reply: DataReply, hop: Hop): void {
     const { origin: source, destination: node } = reply;
     for (const { hashValue, data } of [reply, ...reply.more]) {
-      const key = `${toHex(hashValue)} ${node}`;
-      const block = this.pending.get(key)?.find((each) => each.source === source);
+      const hash = toHex(hashValue);
+      const key = `${hash} ${node}`;
+      const block =
+        this.pending.get(key)?.find((each) => each.source === source) ?? this.findServed(node, source, hash, hop);
       if (block === undefined) continue;
       block.latest.reply = withHop(block.latest.reply, hop);
       block.latest.isEmpty = data.length === 0;

@@ -1,7 +1,7 @@
 // Tests the diagnosis of packet sequences that only course nodes or retransmissions produce.
 
 import { describe, expect, test } from 'vitest';
-import { privateMessage } from '../../../src/core/protocol/packet.js';
+import { dataReply, dataRequest, privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { DeliveryObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
 import { UnicastDiagnoser } from '../../../src/testbed/checker/undelivered.js';
@@ -74,6 +74,17 @@ describe('UnicastDiagnoser', () => {
     send('abcd', { dialect: 'reference' });
     expect(outcomes()).toEqual(['packet-loss ab', 'arrived abcd']);
   });
+});
+
+test('UnicastTracer adds late reports to a block that has already arrived', () => {
+  const { tracer } = createTracer();
+  const hash = new Uint8Array(32);
+  tracer.onPacket(0, 0, 1, 'data_request', 0, 10, 0, dataRequest('a', 'd', 9, hash));
+  tracer.onPacket(30, 1, 0, 'data_reply', 0, 10, 0, dataReply('d', 'a', 8, hash, hash));
+  tracer.onPacket(20, 3, 1, 'data_reply', 0, 10, 0, dataReply('d', 'a', 9, hash, hash));
+  tracer.onPacket(10, 1, 3, 'data_request', 0, 10, 0, dataRequest('a', 'd', 8, hash));
+  expect(tracer.pendingBlocks('a')).toEqual([]);
+  expect(tracer.servedBlocks('a')).toMatchObject([{ latest: { request: { length: 2 }, reply: { length: 2 } } }]);
 });
 
 test('UnicastTracer retains only the last 1,000 private messages', () => {
