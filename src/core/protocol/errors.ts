@@ -41,6 +41,7 @@ export type ErrorCode =
   | 'NAME_IN_USE'
   | 'INVALID_STATE'
   | 'PROGRAM_FAILED'
+  | 'MEMORY_BUDGET_EXCEEDED'
   | 'UNAUTHENTICATED'
   | 'MISSING_SCOPE'
   | 'CLOSED';
@@ -80,6 +81,11 @@ export function invalidRequest(message: string): PeersterError {
 
 export function invalidSetting(message: string): PeersterError {
   return new PeersterError('INVALID_SETTING', message);
+}
+
+/** Returns whether an error means that the input may be valid but does not fit in a server's memory budget. */
+export function isOverBudgetError(error: unknown): boolean {
+  return error instanceof PeersterError && error.code === 'MEMORY_BUDGET_EXCEEDED';
 }
 
 /**

@@ -30,6 +30,20 @@ export async function runInTimeSlices<Result>(
   }
 }
 
+/**
+ * Returns a function to await between the steps of a long asynchronous loop. The function yields to the event loop once
+ * per slice, and rejects if the signal has aborted.
+ */
+export function createPacer({ signal, loop = EVENT_LOOP }: TimeSlicingOptions): () => Promise<void> {
+  let deadline = loop.now() + SLICE_MS;
+  return async () => {
+    if (loop.now() < deadline) return;
+    await new Promise<void>((resolve) => loop.soon(resolve));
+    signal?.throwIfAborted();
+    deadline = loop.now() + SLICE_MS;
+  };
+}
+
 function runSlice<Result>(work: Incremental<Result>, loop: EventLoop): IteratorResult<BuildProgress, Result> {
   const deadline = loop.now() + SLICE_MS;
   for (;;) {

@@ -5,7 +5,7 @@ import { invalidSetting } from '../../core/protocol/errors.js';
  * Minimum heap space that each emulated node needs in a run with a single rumor. With less space, the process spends
  * most of its time in garbage collection. See docs/studies/benchmarks.md for the measurements.
  */
-const MIN_NODE_BYTES = 4_500;
+export const MIN_NODE_BYTES = 4_500;
 /** Heap size per emulated node at which garbage collection is no longer a bottleneck. */
 const RECOMMENDED_NODE_BYTES = 8_000;
 

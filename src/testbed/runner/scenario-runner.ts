@@ -25,6 +25,7 @@ import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
+import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
 import type { Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
@@ -167,6 +168,11 @@ export class ScenarioRunner {
    * @throws PeersterError with the reason INVALID_REQUEST if the timeline conflicts with the network.
    */
   startSchedule(warmUp = 0): void {
+    runToCompletion(this.startScheduleIncrementally(warmUp));
+  }
+
+  /** Incremental version of `startSchedule`, which avoids blocking the event loop for long timelines. */
+  *startScheduleIncrementally(warmUp: number): Incremental<void> {
     const { timeline, workload: workloads } = this.scenario;
     const { time } = this.engine;
     const start = time.now + warmUp;
@@ -176,7 +182,7 @@ export class ScenarioRunner {
       if (this.recorder.deliveryTable.published.length === 0) this.restartRecording();
     });
     // Start the timeline before the workload, because its first entries may add the workload's senders.
-    this.timeline.scheduleScenario(timeline, start);
+    yield* this.timeline.scheduleScenario(timeline, start);
     atStart(() =>
       stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)),
     );

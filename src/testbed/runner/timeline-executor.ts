@@ -9,8 +9,9 @@ import type { Time } from '../engines/time.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
 import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
-import { type InitialState, planTimeline } from '../scenario/timeline/plan-timeline.js';
+import { type InitialState, planTimelineIncrementally } from '../scenario/timeline/plan-timeline.js';
 import { describeAction, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
+import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 
 export interface TimedCommand {
@@ -52,8 +53,19 @@ export class TimelineExecutor {
     startTime = this.engine.time.now,
     initial?: InitialState,
   ): number {
-    const planned = this.plan(entries, initial);
-    for (const { at, action } of planned) this.schedule(startTime + at, () => this.execute(action));
+    return runToCompletion(this.scheduleIncrementally(entries, startTime, initial));
+  }
+
+  private *scheduleIncrementally(
+    entries: readonly TimelineEntry[],
+    startTime: number,
+    initial?: InitialState,
+  ): Incremental<number> {
+    const planned = yield* this.planIncrementally(entries, initial);
+    for (const { at, action } of planned) {
+      this.schedule(startTime + at, () => this.execute(action));
+      yield { unit: 'commands', count: planned.length };
+    }
     return startTime + (planned.at(-1)?.at ?? 0);
   }
 
@@ -61,11 +73,16 @@ export class TimelineExecutor {
    * Validates and resolves a timeline, and reserves the IDs of its faults. Throws INVALID_REQUEST if an entry conflicts
    * with the state that the network will have at that time.
    */
-  plan(
+  plan(entries: readonly TimelineEntry[], initial?: InitialState): readonly TimelineEntry[] {
+    return runToCompletion(this.planIncrementally(entries, initial));
+  }
+
+  /** Incremental version of `plan`. */
+  *planIncrementally(
     entries: readonly TimelineEntry[],
     initial = currentNetworkState(this.engine, this.faults),
-  ): readonly TimelineEntry[] {
-    const planned = planTimeline(entries, initial);
+  ): Incremental<readonly TimelineEntry[]> {
+    const planned = yield* planTimelineIncrementally(entries, initial);
     const faults = planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []));
     for (const fault of faults) this.engine.checkFault?.(fault);
     this.faults.reserve(faults.map(({ id }) => id as string));
@@ -104,11 +121,11 @@ export class TimelineExecutor {
    * Schedules a scenario's timeline. Nodes that have exited unexpectedly are treated as up during validation, because
    * the scenario's author could not have anticipated the exits.
    */
-  scheduleScenario(entries: readonly TimelineEntry[], startTime: number): void {
+  *scheduleScenario(entries: readonly TimelineEntry[], startTime: number): Incremental<void> {
     const initial = currentNetworkState(this.engine, this.faults);
     const state = (name: string) =>
       initial.state(name) === 'down' && this.hasExited(this.find(name)) ? 'up' : initial.state(name);
-    this.scheduleTimeline(entries, startTime, { ...initial, state });
+    yield* this.scheduleIncrementally(entries, startTime, { ...initial, state });
   }
 
   /**

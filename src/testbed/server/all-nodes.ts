@@ -19,6 +19,7 @@ import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
+import { createPacer } from '../engines/time-slicing.js';
 import type { EpochTracker } from './epochs.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
@@ -34,6 +35,9 @@ const START_TIMEOUT_MS = 1_000;
  * token grows with the number of nodes.
  */
 const MAX_TOKEN_BYTES_PER_RESPONSE = 1_000_000;
+
+/** Number of per-node streams to open between yields to the event loop. */
+const STREAMS_PER_STEP = 64;
 
 /** The parts of a `HostedNetwork` that the merged watch uses. */
 interface WatchedNetwork {
@@ -200,7 +204,11 @@ class AllNodesWatch {
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
-      engine.names.forEach((_, node) => this.follow(node, true));
+      const pace = createPacer({ signal: AbortSignal.any([signal, closing]) });
+      for (let node = 0; node < engine.names.length; node++) {
+        this.follow(node, true);
+        if ((node + 1) % STREAMS_PER_STEP === 0) await pace();
+      }
       engine.names.forEach(
         (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.markAbsent(node),
       );

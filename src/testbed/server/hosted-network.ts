@@ -34,6 +34,7 @@ import { createAllNodesMethods } from './all-nodes.js';
 import { EpochTracker, RemoteNodeRoute } from './epochs.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
 import { LinkedNodeRoute } from './linked-node-route.js';
+import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
 import type { NetworkDirectory } from './network-directory.js';
 import { NetworkEventLog } from './network-event-log.js';
 import { OutputLineStore } from './output-line-store.js';
@@ -48,6 +49,8 @@ interface HostedNetworkOptions {
   readonly digest?: Digest | undefined;
   /** The request that created the network, or undefined if it was started from the command line. */
   readonly request?: CreateNetworkRequest | undefined;
+  /** The network's account in the server's memory budget. */
+  readonly memory?: MemoryAccount;
 }
 
 type NetworkHandlers = ServiceHandlers<typeof NetworkServiceDefinition>;
@@ -87,6 +90,7 @@ export class HostedNetwork {
   /** Source of randomness for requests that select random nodes. */
   readonly random: Random;
   readonly engine: Engine;
+  readonly memory: MemoryAccount;
   private readonly closeController = new AbortController();
   /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal = this.closeController.signal;
@@ -97,7 +101,7 @@ export class HostedNetwork {
   constructor(
     readonly name: string,
     readonly network: ScenarioRunner,
-    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request }: HostedNetworkOptions = {},
+    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request, memory }: HostedNetworkOptions = {},
   ) {
     this.programs = programs;
     this.strategy = strategy ?? strategyOf(network.scenario);
@@ -105,6 +109,9 @@ export class HostedNetwork {
     this.request = request;
     const { engine, faults } = network;
     this.engine = engine;
+    this.memory = memory ?? createUnmeasuredBudget().open(name);
+    // Nodes on real sockets do not run in slices, so their memory is measured whenever they send a packet.
+    if (!engine.time.isVirtual) engine.observe({ onPacket: () => this.memory.measure() });
     this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));

@@ -9,6 +9,7 @@ import { addLimitMetrics, addProcessMetrics } from '../../node/metrics/node-metr
 import { countNodesAndLinks } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
+import type { MemoryBudget } from './memory-budget.js';
 
 /** Cumulative counters of a network. */
 interface NetworkCounters {
@@ -119,6 +120,28 @@ function readCounters({ engine, network: { recorder } }: HostedNetwork): Network
   return { seconds: engine.time.now / 1_000, datagrams, lost: load.lost, deliveries };
 }
 
+function addBudgetMetrics(metrics: MetricRegistry, budget: MemoryBudget): void {
+  const describe = (name: string, help: string, ...labelNames: string[]) => ({
+    name: `peerster_memory_${name}`,
+    help,
+    labelNames,
+  });
+  metrics.gauge(describe('budget_bytes', 'Memory budget that all networks share.'), () => [
+    { labels: {}, value: budget.limitBytes },
+  ]);
+  metrics.gauge(describe('reserved_bytes', 'Estimated memory that the networks have reserved.'), () => [
+    { labels: {}, value: budget.reservedBytes },
+  ]);
+  metrics.counter(
+    describe(
+      'budget_exceeded_total',
+      'Total number of requests refused and networks stopped for lack of memory.',
+      'action',
+    ),
+    () => Object.entries(budget.counts).map(([action, value]) => ({ labels: { action }, value })),
+  );
+}
+
 /** The metrics server of a network server, with the hooks that feed its metrics. */
 export interface NetworkMetricsServer extends MetricsServer {
   readonly calls: CallObserver;
@@ -132,11 +155,13 @@ export interface NetworkMetricsServer extends MetricsServer {
  */
 export async function serveNetworkMetrics(
   address: MetricsAddress,
+  budget: MemoryBudget,
   shutdownSignal: AbortSignal,
   limits: LimitMonitor | undefined,
 ): Promise<NetworkMetricsServer> {
   const metrics = new MetricRegistry();
   const networks = new NetworkMetrics(metrics);
+  addBudgetMetrics(metrics, budget);
   addProcessMetrics(metrics);
   addLimitMetrics(metrics, limits);
   const calls = new CallMetrics(metrics);

@@ -1,5 +1,6 @@
 // The registry of a server's networks. A network is pending while it is being created, then open, then deleting. Its
-// name is reserved in all three states.
+// name is reserved in all three states. If a network outgrows the memory budget, the registry closes the network and
+// remembers the reason until the name is deleted or reused.
 
 import { apiError } from '../../api/api-error.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -8,11 +9,15 @@ import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
+import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
 import { NetworkDirectory } from './network-directory.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 
 /** Time without a call after which a temporary network is deleted, in milliseconds. */
 const TEMPORARY_IDLE_TIMEOUT_MS = 120_000;
+
+/** Maximum number of stopped networks whose errors are remembered. */
+const MAX_STOPPED_NETWORKS = 1_000;
 
 /** A network that is being created. */
 interface PendingNetwork {
@@ -30,6 +35,11 @@ export class NetworkRegistry {
   private readonly deleting = new Map<string, Promise<void>>();
   /** Error messages of saved networks that could not be restored, by directory path. */
   readonly restoreErrors = new Map<string, string>();
+  /** The errors and directories of networks that were stopped because they outgrew the memory budget, by name. */
+  private readonly stopped = new Map<
+    string,
+    { readonly message: string; readonly directory?: NetworkDirectory | undefined }
+  >();
   private isClosed = false;
 
   /**
@@ -37,12 +47,14 @@ export class NetworkRegistry {
    * @param engines Engines that are available. A browser supports only the emulated engine.
    * @param onAdded Callback for each new network.
    * @param dataDirectory Directory in which networks on the `local` and `processes` engines are persisted.
+   * @param budget The memory budget that the networks share.
    */
   constructor(
     readonly programs: ProgramPolicy = DEFAULT_PROGRAM_POLICY,
     private readonly engines: readonly EngineKind[] = ['emulated'],
     private readonly onAdded: (network: HostedNetwork) => void = () => {},
     readonly dataDirectory?: string | undefined,
+    readonly budget = createUnmeasuredBudget(),
   ) {}
 
   /** All networks except temporary ones, which can be found only by name. */
@@ -52,7 +64,7 @@ export class NetworkRegistry {
 
   /**
    * Returns the named network. An empty name selects the only listed network. Throws UNKNOWN_NETWORK, INVALID_REQUEST,
-   * CLOSED, or INVALID_STATE if the network is still being created.
+   * CLOSED, MEMORY_BUDGET_EXCEEDED if the network was stopped, or INVALID_STATE if the network is still being created.
    */
   find(name: string): HostedNetwork {
     const [first, second] = this.listed;
@@ -76,11 +88,11 @@ export class NetworkRegistry {
 
   /**
    * Registers the network that `create` returns, under the requested name or a generated one. The signal passed to
-   * `create` is aborted if the network is deleted during creation. Throws NAME_IN_USE, INVALID_NAME or CLOSED.
+   * `create` is aborted if the network is deleted or stopped during creation. Throws NAME_IN_USE, INVALID_NAME or CLOSED.
    */
   async add(
     requestedName: string,
-    create: (name: string, signal: AbortSignal) => Promise<HostedNetwork>,
+    create: (name: string, signal: AbortSignal, memory: MemoryAccount) => Promise<HostedNetwork>,
   ): Promise<HostedNetwork> {
     const deletion = this.deleting.get(requestedName);
     // Ignore errors here. If the deletion fails, the error is reported to the caller that requested the deletion.
@@ -88,14 +100,25 @@ export class NetworkRegistry {
     if (this.isClosed) throw this.unknownNetwork(requestedName);
     const name = requestedName === '' ? this.freeName() : this.checkNew(requestedName);
     const abortController = new AbortController();
-    const creation = create(name, abortController.signal);
+    const memory = this.budget.open(name);
+    memory.stopped.addEventListener('abort', () => {
+      abortController.abort(memory.stopped.reason);
+      const hosted = this.byName.get(name);
+      if (hosted?.memory === memory) this.stop(hosted);
+    });
+    const creation = create(name, abortController.signal, memory);
     this.pending.set(name, { abortController, settled: Promise.allSettled([creation]) });
     try {
       const hosted = await creation;
       this.byName.set(name, hosted);
       if (hosted.request?.temporary === true) this.deleteWhenIdle(hosted);
+      this.stopped.delete(name);
       this.onAdded(hosted);
+      if (memory.stopped.aborted) this.stop(hosted);
       return hosted;
+    } catch (error) {
+      memory.close();
+      throw error;
     } finally {
       this.pending.delete(name);
     }
@@ -113,6 +136,12 @@ export class NetworkRegistry {
   /** Deletes a network and its directory, or cancels its creation. Throws UNKNOWN_NETWORK or INVALID_REQUEST. */
   async remove(name: string): Promise<void> {
     const pendingNetwork = this.pending.get(name);
+    const stopped = this.stopped.get(name);
+    if (pendingNetwork === undefined && stopped !== undefined) {
+      this.stopped.delete(name);
+      await this.deleting.get(name);
+      return stopped.directory?.remove();
+    }
     if (pendingNetwork === undefined) {
       const hosted = this.find(name);
       const ended = this.end(hosted).then(() => hosted.directory?.remove());
@@ -131,6 +160,7 @@ export class NetworkRegistry {
     await Promise.all([
       ...[...this.pending.keys()].map((name) => this.remove(name)),
       ...[...this.byName.values()].map((hosted) => this.end(hosted)),
+      Promise.allSettled(this.deleting.values()),
     ]);
   }
 
@@ -143,7 +173,20 @@ export class NetworkRegistry {
 
   private async end(hosted: HostedNetwork): Promise<void> {
     this.byName.delete(hosted.name);
-    await hosted.close();
+    await hosted.close().finally(() => hosted.memory.close());
+  }
+
+  /** Closes a network that has outgrown the memory budget. Its directory is preserved. */
+  private stop(hosted: HostedNetwork): void {
+    const { name, directory, memory } = hosted;
+    // Store only the message, because the stack trace of the error refers to the network's objects.
+    this.stopped.set(name, { message: (memory.stopped.reason as Error).message, directory });
+    if (this.stopped.size > MAX_STOPPED_NETWORKS) this.stopped.delete(this.stopped.keys().next().value as string);
+    this.byName.delete(name);
+    // The network may be in the middle of a step, so close it afterward.
+    const ended = Promise.resolve().then(() => this.end(hosted));
+    this.deleting.set(name, ended);
+    void Promise.allSettled([ended]).then(() => this.deleting.delete(name));
   }
 
   private checkNew(name: string): string {
@@ -164,7 +207,7 @@ export class NetworkRegistry {
       const name = `net${number}`;
       // Skip the names of saved networks that could not be restored.
       const isSaved = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined;
-      if (!isSaved && !this.isTaken(name)) return name;
+      if (!isSaved && !this.isTaken(name) && !this.stopped.has(name)) return name;
     }
   }
 
@@ -187,6 +230,8 @@ export class NetworkRegistry {
         'INVALID_STATE',
         (term) => `network "${name}" is still being created; wait for ${term('CreateNetwork')} to finish`,
       );
+    const stopped = name === '' ? [...this.stopped.values()].at(-1) : this.stopped.get(name);
+    if (stopped !== undefined) return new PeersterError('MEMORY_BUDGET_EXCEEDED', stopped.message);
     const restoreError = this.describeRestoreError(name);
     if (restoreError !== undefined) return new PeersterError('UNKNOWN_NETWORK', restoreError);
     if (this.listed.length === 0)

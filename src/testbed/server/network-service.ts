@@ -22,10 +22,20 @@ import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } from '../../gen/peerster/v1/node.js';
 import { type Fault, NetworkServiceDefinition, type TimelineEntry } from '../../gen/peerster/v1alpha/network.js';
 import { toFaultMessage } from '../engines/fault-messages.js';
+import { runInTimeSlices } from '../engines/time-slicing.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { collectScenarioNotes } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
+import {
+  admitFaults,
+  admitTimeline,
+  budgetedRoute,
+  checkSelections,
+  streamWithinBudget,
+  withDecodingCheck,
+  withinBudget,
+} from './admission.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
@@ -64,7 +74,8 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
     command: (hosted: HostedNetwork) => T | Promise<T>,
   ): Promise<T> => {
     const hosted = find(request);
-    const response = await command(hosted);
+    checkSelections(hosted, request);
+    const response = await withinBudget(hosted, command);
     saveAfterCommand(hosted);
     return response;
   };
@@ -96,13 +107,13 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
     addFaults: (request, call) => change(request, (hosted) => addFaults(hosted, request, call)),
     healFaults: (request, call) => change(request, (hosted) => healFaults(hosted, request, call)),
     runTimeline: (request, call) => change(request, (hosted) => runTimeline(hosted, request, call)),
-    advance: (request, call) => advance(find(request), request, call),
-    runUntil: (request, call) => runUntil(find(request), request, call),
+    advance: (request, call) => withinBudget(find(request), (hosted) => advance(hosted, request, call)),
+    runUntil: (request, call) => withinBudget(find(request), (hosted) => runUntil(hosted, request, call)),
     setSpeed: (request) => {
       find(request).engine.time.setSpeed(request.speed);
       return {};
     },
-    awaitConverged: (request, call) => awaitConverged(find(request), request, call),
+    awaitConverged: (request, call) => withinBudget(find(request), (hosted) => awaitConverged(hosted, request, call)),
   } satisfies Partial<Methods>;
 }
 
@@ -117,7 +128,7 @@ function queryMethods(networks: NetworkRegistry, find: FindNetwork) {
     listNodes: (request) => listNodes(find(request), request),
     listLinks: (request) => listLinks(find(request), request),
     listFaults: (request, call) => listFaults(find(request), request, call),
-    watchNetwork: (request, call) => watchNetwork(find(request), request, call),
+    watchNetwork: (request, call) => streamWithinBudget(find(request), (hosted) => watchNetwork(hosted, request, call)),
     explain: (request, call) => explain(find(request), request, call),
     listRumors: (request, call) => listRumors(find(request), request, call),
     getRumor: (request, call) => getRumor(find(request), request, call),
@@ -140,7 +151,9 @@ const getNetwork: NetworkHandler<'getNetwork'> = (hosted) => {
   };
 };
 
-const addFaults: NetworkHandler<'addFaults'> = async ({ engine, random, faults, commands }, request) => {
+const addFaults: NetworkHandler<'addFaults'> = async (hosted, request) => {
+  const { engine, random, faults, commands } = hosted;
+  admitFaults(hosted, request.faults.length);
   const added = request.faults.map((fault) => readFault(engine, fault, random));
   for (const { fault } of added) engine.checkFault?.(fault);
   const ids = faults.add(added);
@@ -166,12 +179,12 @@ function describeFault({ faults }: HostedNetwork, fault: ActiveFault): Fault {
   return toFaultMessage(fault.id, fault, faults.remainingMs(fault.id));
 }
 
-const runTimeline: NetworkHandler<'runTimeline'> = (hosted, { entries, deferValidation }) => {
+const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, deferValidation }) => {
   // A replay may be empty, but a timeline may not.
   if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries');
   const end = deferValidation
-    ? scheduleCommands(hosted, readReplay(hosted.engine, entries, hosted.random))
-    : scheduleValidated(hosted, entries);
+    ? scheduleCommands(hosted, admitTimeline(hosted, readReplay(hosted.engine, entries, hosted.random)))
+    : await scheduleValidated(hosted, entries);
   for (const { action } of entries) if (action?.$case === 'add') hosted.added.set(action.value.name, action.value);
   return { endTime: toDuration(end) };
 };
@@ -180,11 +193,13 @@ const runTimeline: NetworkHandler<'runTimeline'> = (hosted, { entries, deferVali
  * Validates and schedules a timeline. In virtual time, the steps are scheduled exactly as in a replay, so that the run
  * and its replay cannot diverge.
  */
-function scheduleValidated(hosted: HostedNetwork, entries: readonly TimelineEntry[]): number {
+async function scheduleValidated(hosted: HostedNetwork, entries: readonly TimelineEntry[]): Promise<number> {
   const { engine, random, network } = hosted;
-  const timeline = readTimeline(engine, entries, random);
+  const timeline = admitTimeline(hosted, readTimeline(engine, entries, random));
   if (!engine.time.isVirtual) return network.timeline.scheduleTimeline(timeline);
-  const planned = network.timeline.plan(timeline);
+  const planned = await hosted.runExclusively(() =>
+    runInTimeSlices(network.timeline.planIncrementally(timeline), { signal: hosted.closing, loop: hosted.memory.loop }),
+  );
   scheduleCommands(hosted, planned.flatMap(toReplaySteps));
   return engine.time.now + (planned.at(-1)?.at ?? 0);
 }
@@ -221,10 +236,14 @@ export function createNetworkApi(networks: NetworkRegistry, shutdownSignal: Abor
     bindService(HealthDefinition, createHealthService(NETWORK_SERVER_SERVICES, shutdownSignal)),
   );
   const nodeMethods = createRoutedMethods((path, call) =>
-    isServerHealthCall(path, call) ? server : findRoute(networks, path, call),
+    isServerHealthCall(path, call)
+      ? server
+      : budgetedRoute(findNetwork(networks, call), findRoute(networks, path, call), isForAllNodes(call)),
   );
   return [
-    ...bindService(NetworkServiceDefinition, createNetworkService(networks)),
+    ...bindService(NetworkServiceDefinition, createNetworkService(networks)).map((method) =>
+      withDecodingCheck(method, networks),
+    ),
     ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRouteAnnouncement(method, networks) : method)),
   ];
 }

@@ -41,7 +41,7 @@ export function describeAvailableNodes(engine: Engine): string {
 export function selectNodes(engine: Engine, selection: NodeSelection | undefined, random: Random): number[] {
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no nodes selected; specify node names or select all nodes');
-  const ranges = selection.names.filter((name) => isGlob(name) || name.includes('..')).length;
+  const ranges = selection.names.filter(isRangeOrGlob).length;
   if (ranges > MAX_RANGES)
     throw invalidRequest(
       `too many ranges and patterns: got ${ranges}, but the limit is ${MAX_RANGES}; list the nodes by name or split the request`,
@@ -63,6 +63,18 @@ export function readNodePatterns(engine: Engine, selection: NodeSelection | unde
     if (selection.names.every((name) => isGlob(name) || engine.find(name) !== undefined)) return selection.names;
   }
   return nodes.map((node) => engine.names[node] as string);
+}
+
+function isRangeOrGlob(name: string): boolean {
+  return isGlob(name) || name.includes('..');
+}
+
+/** Returns the number of times that resolving all node selections in a request message scans the list of nodes. */
+export function countScans(message: unknown): number {
+  if (typeof message !== 'object' || message === null) return 0;
+  const { names, all } = message as Partial<NodeSelection>;
+  if (Array.isArray(names)) return all === true ? 1 : names.filter(isRangeOrGlob).length;
+  return Object.values(message).reduce((sum: number, field) => sum + countScans(field), 0);
 }
 
 function presentNodes(engine: Engine): number[] {

@@ -17,12 +17,14 @@ import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { HostedNetwork } from './hosted-network.js';
+import { MemoryBudget } from './memory-budget.js';
 import { createNetwork } from './methods/create-network.js';
 import { lockDataDirectory, NetworkDirectory } from './network-directory.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
 import { NetworkRegistry } from './network-registry.js';
 import { createNetworkApi, createNetworkService, NETWORK_SERVER_SERVICES } from './network-service.js';
 import { persistNetwork, restoreNetwork } from './persistence.js';
+import { openProcessHeap } from './process-heap.js';
 import type { ProgramPolicy } from './program-messages.js';
 
 interface ServeNetworksOptions extends BindOptions {
@@ -70,8 +72,15 @@ export const NETWORK_PORT_LABELS: PortLabels = {
 export async function serveNetworks(options: ServeNetworksOptions): Promise<NetworkServer> {
   const shutdown = new AbortController();
   setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
-  const metrics = await serveMetrics(options, shutdown.signal);
-  const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
+  const budget = new MemoryBudget(openProcessHeap(), options.onNotice);
+  const metrics = await serveMetrics(options, budget, shutdown.signal);
+  const networks = new NetworkRegistry(
+    options.programs,
+    ENGINE_KINDS,
+    metrics?.onNetwork,
+    options.dataDirectory,
+    budget,
+  );
   const { network, dataDirectory } = options;
   let unlock = (): void => {};
   const end = async (): Promise<void> => {
@@ -85,7 +94,9 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
     if (dataDirectory !== undefined) unlock = await lockDataDirectory(dataDirectory);
     await restoreNetworks(networks, options, shutdown.signal);
     if (network !== undefined)
-      await networks.add(network[0], (name) => Promise.resolve(new HostedNetwork(name, network[1])));
+      await networks.add(network[0], (name, _signal, memory) =>
+        Promise.resolve(new HostedNetwork(name, network[1], { memory })),
+      );
     return listen(listening, methods); // Open the port last, so that the first client already finds all networks.
   };
   const server = await open().catch(async (error: unknown) => {
@@ -106,11 +117,12 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
 /** Starts the metrics server if an address is given. The Prometheus library is loaded only in that case. */
 async function serveMetrics(
   { metrics: address, limits }: ServeNetworksOptions,
+  budget: MemoryBudget,
   shutdownSignal: AbortSignal,
 ): Promise<NetworkMetricsServer | undefined> {
   if (address === undefined) return undefined;
   const { serveNetworkMetrics } = await import('./network-metrics.js');
-  return serveNetworkMetrics(address, shutdownSignal, limits);
+  return serveNetworkMetrics(address, budget, shutdownSignal, limits);
 }
 
 /** Restores one network. On failure, the network is closed but its directory is preserved. */

@@ -29,7 +29,6 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
     networkRequest('ring', 1_000, PROCESSES),
     'use at most 100, or switch to the emulated engine',
   ],
-  ['more nodes than fit in memory', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
   ['a seed that is too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'must be at most 9007199254740991'],
   [
     'an unknown engine',

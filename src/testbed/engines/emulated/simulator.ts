@@ -54,6 +54,12 @@ const MIN_STDIO_TRANSIT_MS = 1;
  */
 const MAX_BUFFERED_DATAGRAMS = 256;
 
+/**
+ * Approximate costs that add to `work`, as fractions of an event. They bound the duration of a slice even if one event
+ * sends thousands of datagrams, delivers a large bundle or scans the peers of a node in a dense graph.
+ */
+const COSTS = { sentDatagram: 1 / 16, deliveredByte: 1 / 1_024, peer: 1 / 256 };
+
 /** Options for the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
 export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport> {}
 
@@ -74,6 +80,8 @@ export abstract class Simulator implements Outbox {
   events = 0;
   /** Whether the last `runUntil` stopped at its event limit, so that events at the current time may remain. */
   isInterrupted = false;
+  /** Sum of the `COSTS` so far. */
+  private extraWork = 0;
   readonly observers = new NetworkObservers();
   readonly logDisks: LogDisks | undefined;
   protected readonly nodes: EmulatedNodeTable;
@@ -129,6 +137,11 @@ export abstract class Simulator implements Outbox {
     return this.queue.next <= this.now;
   }
 
+  /** Number of events so far, weighted by their approximate cost. The value is deterministic. */
+  get work(): number {
+    return this.events + Math.floor(this.extraWork);
+  }
+
   /** Whether the event queue is empty. */
   get isIdle(): boolean {
     return this.queue.size === 0;
@@ -138,13 +151,13 @@ export abstract class Simulator implements Outbox {
    * Processes events until `condition` is true or `timeoutMs` virtual milliseconds have passed. The condition is
    * checked after all events of each point in time.
    *
-   * @param maxEvents Maximum number of events to process. At this limit, the method sets `isInterrupted` and returns
+   * @param maxEvents Maximum `work` to do. At this limit, the method sets `isInterrupted` and returns
    *   false.
    * @returns Whether the condition is true.
    */
   runUntil(condition: () => boolean, timeoutMs: number, maxEvents = Number.POSITIVE_INFINITY): boolean {
     const end = roundToMicroseconds(this.now + timeoutMs);
-    const lastEvent = this.events + maxEvents;
+    const lastEvent = this.work + maxEvents;
     for (;;) {
       this.processDueEvents(lastEvent);
       if (this.isInterrupted) return false;
@@ -155,7 +168,7 @@ export abstract class Simulator implements Outbox {
   }
 
   /**
-   * Processes the events at the current time, including newly scheduled events, until the event count reaches
+   * Processes the events at the current time, including newly scheduled events, until `work` reaches
    * `lastEvent`.
    */
   private processDueEvents(lastEvent: number): void {
@@ -164,7 +177,7 @@ export abstract class Simulator implements Outbox {
       if (typeof event === 'number') this.wakeIfDue(event);
       else if (typeof event === 'function') event();
       else if (event.cuts === this.links.cutsOf(event.from, event.to)) this.arrive(event);
-      if (this.events >= lastEvent) return;
+      if (this.work >= lastEvent) return;
     }
     this.isInterrupted = false;
   }
@@ -185,6 +198,7 @@ export abstract class Simulator implements Outbox {
     const node = this.nodes.at(to);
     const { core, program } = node;
     this.events++;
+    this.extraWork += bytes * COSTS.deliveredByte;
     for (const observer of this.datagramObservers)
       observer.arrived?.(this.now, from, to, datagram as Uint8Array, sent as Uint8Array, datagram !== sent);
     if (datagram === sent) countPacket(node.counters, 'countIn', datagram, bytes);
@@ -237,6 +251,7 @@ export abstract class Simulator implements Outbox {
   }
 
   private finishStep(index: number, node: EmulatedNodeSlot, versionBefore: number): void {
+    this.extraWork += (node.program === undefined ? node.core.neighbors.length : 0) * COSTS.peer;
     this.flush(node);
     this.logDisks?.flush(index);
     if (node.core.vectorVersion > versionBefore) this.reportAccepted(index);
@@ -317,6 +332,7 @@ export abstract class Simulator implements Outbox {
 
   private sendCopy(datagram: Datagram, to: number, bytes: number): void {
     const { now, current: from, links, observers, behavior } = this;
+    this.extraWork += COSTS.sentDatagram;
     const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
     const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));

@@ -13,7 +13,8 @@ import type { EventLoop } from '../time-slicing.js';
 /** The part of the simulator that the clock drives. */
 interface Simulation {
   readonly now: number;
-  readonly events: number;
+  /** Number of events so far, weighted by their approximate cost. */
+  readonly work: number;
   readonly isIdle: boolean;
   readonly isDue: boolean;
   /** Whether the last `runUntil` stopped before all events at the current time were processed. */
@@ -30,6 +31,11 @@ const EVENTS_PER_SLICE = 2_000;
  * count and not by real time, so that they end at the same point in every run.
  */
 const STDIO_EVENTS_PER_SLICE = 100;
+/**
+ * Number of scheduled actions per slice, where each command that an action issues also counts. A burst can have a
+ * million actions at the same time, and one action can restart every node.
+ */
+const ACTIONS_PER_SLICE = 1_000;
 /**
  * Factor by which a slice may exceed its normal size to finish the current virtual millisecond. In a large network, one
  * millisecond can contain many events. For example, every node has an event at time 0.
@@ -70,6 +76,10 @@ export class VirtualTime implements Time {
   private isPauseRequested = false;
   /** Whether due actions were deferred. They run before any further event. */
   private hasDeferredActions = false;
+  /** Number of actions that have run since the clock last yielded to the event loop. */
+  private actionCount = 0;
+  /** Number of calls to `scheduleSlice`, which approximates the number of commands. */
+  private commandCount = 0;
   private isRunning = false;
   private end: { readonly reason: Error } | undefined;
   private pace: { readonly speed: number; readonly since: number; readonly from: number } | undefined;
@@ -86,7 +96,7 @@ export class VirtualTime implements Time {
   }
 
   get isInterrupted(): boolean {
-    return this.simulation.isInterrupted;
+    return this.simulation.isInterrupted || (this.hasDeferredActions && this.actionCount === 0);
   }
 
   toWall(at: number): number {
@@ -165,6 +175,7 @@ export class VirtualTime implements Time {
    * queue an event that ends a wait.
    */
   scheduleSlice(): void {
+    this.commandCount++;
     if (this.isRunning || !this.shouldAdvance) return;
     this.isRunning = true;
     this.loop.soon(this.runSlice);
@@ -195,8 +206,9 @@ export class VirtualTime implements Time {
     }
     this.isRunning = true;
     const sleep = this.pace === undefined ? 0 : (this.now + 1 - this.target) / this.pace.speed;
-    if (this.hasDeferredActions) this.loop.afterPromises(this.runSlice);
-    else if (sleep > 0) this.loop.later(Math.max(MIN_SLEEP_MS, sleep), this.runSlice);
+    if (this.hasDeferredActions && this.actionCount <= ACTIONS_PER_SLICE) return this.loop.afterPromises(this.runSlice);
+    this.actionCount = 0;
+    if (sleep > 0 && !this.hasDeferredActions) this.loop.later(Math.max(MIN_SLEEP_MS, sleep), this.runSlice);
     else this.loop.soon(this.runSlice);
   };
 
@@ -209,7 +221,12 @@ export class VirtualTime implements Time {
     if (simulation.isInterrupted) return true;
     // If a caller was waiting for an event at this time, let that caller resume before the next action runs. This gives
     // the same order as if the action were a direct command.
-    const end = actions.run(simulation.now, () => this.isPauseRequested);
+    let counted = this.commandCount;
+    const end = actions.run(simulation.now, () => {
+      this.actionCount += 1 + this.commandCount - counted;
+      counted = this.commandCount;
+      return this.actionCount > ACTIONS_PER_SLICE || this.isPauseRequested;
+    });
     this.hasDeferredActions = end === 'deferred';
     if (end === 'done') this.conditions.settle(simulation.now);
     return true;
@@ -224,14 +241,14 @@ export class VirtualTime implements Time {
     const sliceEvents = simulation.hasPrograms ? STDIO_EVENTS_PER_SLICE : EVENTS_PER_SLICE;
     const end = Math.min(this.actions.next, this.conditions.deadline, this.target);
     if (end === Number.POSITIVE_INFINITY && simulation.isIdle) return false;
-    const lastEvent = simulation.events + sliceEvents;
+    const lastEvent = simulation.work + sliceEvents;
     const start = simulation.now;
     // Count the simulator's first run as a round even if no event is due. The round count then shows whether a command
     // at time 0 was issued before or after the actions scheduled for time 0.
     const isFirst = start === 0 && this.rounds === 0;
     const isNewRound = (simulation.isDue || isFirst) && !simulation.isInterrupted;
     simulation.runUntil(
-      () => this.isPauseRequested || simulation.events >= lastEvent || this.conditions.isAnyMet(),
+      () => this.isPauseRequested || simulation.work >= lastEvent || this.conditions.isAnyMet(),
       Math.max(0, end - simulation.now),
       MAX_SLICE_MULTIPLE * sliceEvents,
     );

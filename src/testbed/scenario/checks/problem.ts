@@ -36,11 +36,17 @@ export function catchProblems(where: object, attempt: () => unknown): ScenarioPr
 
 /** Runs an incremental task and converts a thrown `PeersterError` into a problem located at `where`. */
 export function* catchProblemsIncrementally(where: object, work: Incremental<unknown>): Incremental<ScenarioProblem[]> {
+  const error = yield* catchErrorIncrementally(work);
+  return error === undefined ? [] : [{ where, message: error.message }];
+}
+
+/** Runs an incremental task and returns the `PeersterError` that it throws, if any. Other errors propagate. */
+export function* catchErrorIncrementally(work: Incremental<unknown>): Incremental<PeersterError | undefined> {
   try {
     yield* work;
-    return [];
+    return undefined;
   } catch (error) {
-    if (error instanceof PeersterError) return [{ where, message: error.message }];
+    if (error instanceof PeersterError) return error;
     throw error;
   }
 }

@@ -23,7 +23,7 @@ import { addedNodes, latestEndTimeMs, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
 import { checkSettingsAffectStrategy, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
 import type { AddNote } from '../text-rows.js';
-import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
+import { type InitialState, planTimelineIncrementally } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
 import type { Links } from '../topology/links.js';
@@ -33,6 +33,7 @@ import type { Workload } from '../workload.js';
 import {
   assignmentProblems,
   catchError,
+  catchErrorIncrementally,
   catchProblems,
   catchProblemsIncrementally,
   type ScenarioProblem,
@@ -71,7 +72,8 @@ export function* checkScenario(
     ...(yield* churnProblems(scenario)),
     ...(yield* mobilityProblems(scenario)),
     ...conflictProblems(scenario),
-    ...timelineProblems({ ...scenario, links: possibleLinks }, links),
+    ...lateEntryProblems(scenario),
+    ...(yield* timelineConflicts({ ...scenario, links: possibleLinks }, links)),
     ...workloadProblems(scenario),
     ...assertionProblems(scenario),
   ];
@@ -141,7 +143,8 @@ export function nodeCountProblem(engine: EngineKind, nodes: number): string | un
  */
 const MAX_COMPARISONS = 20_000_000;
 
-function complexityProblem({
+/** Returns an error message if validating the scenario would take too long, or undefined otherwise. */
+export function complexityProblem({
   nodes,
   overrides,
   programs,
@@ -168,12 +171,19 @@ function* unusedSettingProblems(scenario: Scenario): Generator<ScenarioProblem> 
     yield* catchProblems(each, () => checkSettingsAffectStrategy(each, strategyOf(scenario)));
 }
 
+/** Maximum number of invalid node names that are reported. A generated list can have a million invalid names. */
+const MAX_NAME_PROBLEMS = 100;
+
 /** Reports invalid or duplicate node names, invalid settings, and overrides that match no node. */
 function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { overrides, nodes } = scenario;
   const seen = new Set<string>();
+  let invalidNames = 0;
   for (const node of nodes) {
-    yield* catchProblems(node, () => validateTestbedNodeName(node.name));
+    const problems = catchProblems(node, () => validateTestbedNodeName(node.name));
+    yield* problems;
+    invalidNames += problems.length;
+    if (invalidNames === MAX_NAME_PROBLEMS) break;
     if (seen.has(node.name))
       yield { where: nodes, message: `duplicate node name "${node.name}"; names must be unique` };
     seen.add(node.name);
@@ -188,11 +198,8 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
 /** Maximum number of timeline conflicts that are reported for one scenario. */
 const MAX_TIMELINE_PROBLEMS = 20;
 
-/**
- * Reports timeline entries that come after the end of the run or that conflict with the state of the network at their
- * time. If `links` is undefined, no nodes are considered linked initially.
- */
-function* timelineProblems(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
+/** Reports timeline entries that come after the end of the run. */
+function* lateEntryProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const end = latestEndTimeMs(scenario);
   for (const entry of scenario.timeline)
     if (entry.at > end)
@@ -200,23 +207,25 @@ function* timelineProblems(scenario: Scenario, links: Links | undefined): Genera
         where: entry,
         message: `timeline entry at ${entry.at} ms is after the end of the run (${end} ms); move the entry earlier or extend the run`,
       };
-  yield* timelineConflicts(scenario, links);
 }
 
 /**
  * Reports each conflicting timeline entry once. After each conflict, the timeline is checked again without that entry.
+ * If `links` is undefined, no nodes are considered linked initially.
  */
-function* timelineConflicts(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
+function* timelineConflicts(scenario: Scenario, links: Links | undefined): Incremental<ScenarioProblem[]> {
+  const problems: ScenarioProblem[] = [];
   let initial: InitialState | undefined;
-  if (catchError(() => (initial = initialStateOf(scenario, links))) !== undefined) return;
+  if (catchError(() => (initial = initialStateOf(scenario, links))) !== undefined) return problems;
   let entries = scenario.timeline;
   for (let count = 0; count < MAX_TIMELINE_PROBLEMS; count++) {
-    const error = catchError(() => planTimeline(entries, initial as InitialState));
+    const error = yield* catchErrorIncrementally(planTimelineIncrementally(entries, initial as InitialState));
     const where = entries[Number(error?.metadata['entryIndex'])];
-    if (error === undefined || where === undefined) return;
-    yield { where, message: error.metadata['description'] ?? error.message };
+    if (error === undefined || where === undefined) break;
+    problems.push({ where, message: error.metadata['description'] ?? error.message });
     entries = entries.filter((entry) => entry !== where);
   }
+  return problems;
 }
 
 /**

@@ -267,9 +267,9 @@ export class ActiveFaults {
    */
   private generateSequence({ on, fault }: LinkFault): string {
     const name = `${stableSeedLabel(fault.kind)}-${stableName({ on, fault })}`;
-    const isTaken = (sequence: string): boolean => this.faults.some(({ active }) => active.sequence === sequence);
+    const taken = new Set(this.faults.map(({ active }) => active.sequence));
     let sequence = name;
-    for (let count = 2; isTaken(sequence); count++) sequence = `${name}-${count}`;
+    for (let count = 2; taken.has(sequence); count++) sequence = `${name}-${count}`;
     return sequence;
   }
 

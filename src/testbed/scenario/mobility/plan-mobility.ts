@@ -13,6 +13,8 @@ import type { Incremental } from '../topology/incremental.js';
 
 /** Maximum number of link changes that mobility may generate, which bounds the planning time. */
 const MAX_LINK_CHANGES = 1_000_000;
+/** Maximum number of pairs of nodes that are within range at the same time, which bounds the cost of one step. */
+export const MAX_CONTACTS = 1_000_000;
 /** Maximum total number of waypoints of all nodes. Each waypoint uses about 50 bytes of memory. */
 const MAX_WAYPOINTS = 10_000_000;
 
@@ -168,6 +170,8 @@ function findContacts(positions: readonly PathPosition[], range: number): number
         if (isWithin(positions[a] as PathPosition, x, y, range)) found.push(a * positions.length + b);
       }
     }
+    if (found.length > MAX_CONTACTS)
+      throw invalidRequest(`mobility links more than ${MAX_CONTACTS} pairs of nodes at once; reduce "range"`);
     const cell = cells.get(key(column, row));
     if (cell === undefined) cells.set(key(column, row), [b]);
     else cell.push(b);

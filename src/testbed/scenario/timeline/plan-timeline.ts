@@ -12,6 +12,7 @@ import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type ActiveFault, ActiveFaults } from '../faults/active-faults.js';
 import { hasPercentages, isGlob, matchesGlob, type NodePatterns, resolvePercentages } from '../node-patterns.js';
 import type { NodeState } from '../scenario-node.js';
+import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import type { TimelineAction, TimelineEntry } from './timeline-entry.js';
 
 /** The state of a network at the start of a timeline. */
@@ -57,8 +58,21 @@ const NO_ENTRIES: readonly TimelineEntry[] = [];
  *   location.
  */
 export function planTimeline(entries: readonly TimelineEntry[], initial: InitialState): TimelineEntry[] {
+  return runToCompletion(planTimelineIncrementally(entries, initial));
+}
+
+/** Incremental version of `planTimeline`, which avoids blocking the event loop for long timelines. */
+export function* planTimelineIncrementally(
+  entries: readonly TimelineEntry[],
+  initial: InitialState,
+): Incremental<TimelineEntry[]> {
   const dryRun = new DryRun(initial);
-  return stepsInOrder(entries).flatMap((step) => withLocation(step, () => dryRun.run(step)));
+  const planned: TimelineEntry[] = [];
+  for (const step of stepsInOrder(entries)) {
+    planned.push(...withLocation(step, () => dryRun.run(step)));
+    yield { unit: 'commands', count: planned.length };
+  }
+  return planned;
 }
 
 /**

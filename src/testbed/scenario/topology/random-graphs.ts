@@ -73,11 +73,12 @@ function addRandomLink(builder: LinksBuilder, node: number, random: Random): voi
  */
 export function* barabasiAlbert(nodes: number, links: number, random: Random): Incremental<Links> {
   const builder = new LinksBuilder(nodes);
-  for (let a = 0; a <= links; a++) for (let b = 0; b < a; b++) builder.add(a, b);
+  for (let a = 0; a <= links; a++)
+    for (let b = 0; b < a; b++) if (builder.add(a, b) && builder.shouldYield) yield builder.progress;
   for (let node = links + 1; node < nodes; node++) {
     const older = builder.ends.length;
     for (let added = 0; added < links; ) if (builder.add(node, builder.ends[random.below(older)] as number)) added++;
-    if (node % NODES_PER_STEP === 0) yield builder.progress;
+    if (node % Math.ceil(NODES_PER_STEP / links) === 0) yield builder.progress;
   }
   return yield* builder.build();
 }
@@ -137,7 +138,7 @@ export function* clusters(
   const firstNode = (cluster: number): number => Math.floor((cluster * nodes) / count);
   for (let cluster = 0; cluster < count; cluster++) {
     const size = firstNode(cluster + 1) - firstNode(cluster);
-    addCluster(
+    yield* addCluster(
       builder,
       firstNode(cluster),
       size > links + 1 ? yield* regular(size, links, random) : new CompleteGraph(size),
@@ -148,14 +149,19 @@ export function* clusters(
   for (let cluster = 0; cluster < (count === 2 ? 1 : count); cluster++) {
     const next = (cluster + 1) % count;
     const draw = (of: number): number => firstNode(of) + random.below(firstNode(of + 1) - firstNode(of));
-    for (let built = 0; built < bridges; ) if (builder.add(draw(cluster), draw(next))) built++;
+    for (let built = 0, draws = 1; built < bridges; draws++) {
+      if (builder.add(draw(cluster), draw(next))) built++;
+      if (draws % LINK_ENDPOINTS_PER_YIELD === 0) yield builder.progress;
+    }
   }
   return yield* builder.build();
 }
 
-function addCluster(builder: LinksBuilder, firstNode: number, part: Links): void {
+function* addCluster(builder: LinksBuilder, firstNode: number, part: Links): Incremental<void> {
   for (let node = 0; node < part.nodes; node++) {
-    for (let at = 0; at < part.degree(node); at++) builder.add(firstNode + node, firstNode + part.neighbor(node, at));
+    for (let at = 0; at < part.degree(node); at++)
+      if (builder.add(firstNode + node, firstNode + part.neighbor(node, at)) && builder.shouldYield)
+        yield builder.progress;
   }
 }
 
@@ -223,8 +229,9 @@ function* shuffled(length: number, random: Random): Incremental<Uint32Array> {
  * Removes self-loops and duplicate links from a pairing with random swaps. Returns false if a link cannot be repaired.
  */
 function* repair(mates: Uint32Array, degree: number, random: Random): Incremental<boolean> {
+  const endsPerYield = Math.ceil(LINK_ENDPOINTS_PER_YIELD / degree); // Checking one half-edge scans the whole node.
   for (let end = 0; end < mates.length; end++) {
-    if (end % LINK_ENDPOINTS_PER_YIELD === 0) yield progressAt(end);
+    if (end % endsPerYield === 0) yield progressAt(end);
     for (let tries = 0; isLoopOrDuplicate(mates, degree, end); tries++) {
       if (tries === MAX_SWAP_ATTEMPTS) return false;
       swapWith(mates, degree, end, random.below(mates.length));
@@ -291,6 +298,7 @@ function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incre
   const missing = nodes - 1 - degree;
   const ends = new Uint32Array(nodes * degree);
   for (let node = 0, at = 0; node < nodes; node++) {
+    yield progressAt(at);
     const nonNeighbors = new Set<number>();
     for (let end = node * missing; end < (node + 1) * missing; end++)
       nonNeighbors.add(Math.floor((mates[end] as number) / missing));

@@ -1,7 +1,7 @@
 // The registry of topology generators, and the parser for specifications such as `ring`, `regular:4` and
 // `clusters:count=5,bridges=2`.
 
-import { invalidSetting } from '../../../core/protocol/errors.js';
+import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { type Incremental, runToCompletion } from './incremental.js';
 import { CompleteGraph, edge, type Links, type Topology, toLinksIncrementally, toTopology } from './links.js';
@@ -227,15 +227,34 @@ function range(length: number): number[] {
 const MAX_LINKS = 50_000_000;
 
 /** Returns an error message if the parameters would produce more than `MAX_LINKS` links, or undefined otherwise. */
-function sizeProblem(
-  nodes: number,
-  { links = 0, p = 0, count = 0, bridges = 0 }: Readonly<Record<string, number>>,
-): string | undefined {
-  // With p = 1 the graph is complete, which requires no memory for links.
-  const perNode = p === 0 ? links : p < 1 ? p * nodes : 0;
-  const total = Math.round((nodes * perNode) / 2 + count * bridges);
+function sizeProblem(total: number): string | undefined {
   if (total <= MAX_LINKS) return undefined;
   return `the topology would have ${total.toLocaleString('en-GB')} links, which exceeds the limit of ${MAX_LINKS.toLocaleString('en-GB')}; use fewer links or the "complete" topology`;
+}
+
+/**
+ * Returns the approximate number of links that a generator stores for its parameters, without generating the graph. The
+ * result is 0 for an invalid specification, and for graphs whose size depends only on the number of nodes.
+ */
+export function countGeneratedLinks(notation: string, nodes: number): number {
+  try {
+    return readSpecification(notation, nodes).links;
+  } catch (error) {
+    if (error instanceof PeersterError) return 0; // Generating the graph reports the error.
+    throw error;
+  }
+}
+
+function countLinksFor(
+  name: string,
+  nodes: number,
+  { links = 0, p = 0, count = 0, bridges = 0 }: Readonly<Record<string, number>>,
+): number {
+  // With p = 1 the graph is complete, which requires no memory for links.
+  if (p > 0) return p < 1 ? Math.round((p * nodes * nodes) / 2) : 0;
+  if (name === 'preferential') return Math.round(links * (nodes - (links + 1) / 2));
+  const perNode = count > 0 ? Math.min(links, nodes / count) : links;
+  return Math.round((nodes * perNode) / 2 + count * bridges);
 }
 
 /** Returns the help text for topologies: one line for each topology and one line for each additional parameter. */
@@ -275,7 +294,11 @@ function isLinks(graph: Topology | Links): graph is Links {
   return 'degree' in graph;
 }
 
-function* generate(notation: string, nodes: number, random: Random): Incremental<Topology | Links> {
+/** Parses and validates a specification. Throws INVALID_SETTING if it is invalid for this number of nodes. */
+function readSpecification(
+  notation: string,
+  nodes: number,
+): { readonly generator: TopologyGenerator; readonly values: Record<string, number>; readonly links: number } {
   const [, name = '', given] = /^([^:]*)(?::(.*))?$/s.exec(notation) ?? [];
   const generator = Object.hasOwn(TOPOLOGY_GENERATORS, name) ? TOPOLOGY_GENERATORS[name] : undefined;
   if (generator === undefined) {
@@ -294,8 +317,14 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
   const values = Object.fromEntries(
     parameters.map(([key, { defaultFor }]) => [key, chosen.get(key) ?? defaultFor(nodes)]),
   );
-  const problem = generator.problem?.(nodes, values, chosen) ?? sizeProblem(nodes, values);
+  const links = countLinksFor(name, nodes, values);
+  const problem = generator.problem?.(nodes, values, chosen) ?? sizeProblem(links);
   if (problem !== undefined) throw invalidSetting(problem);
+  return { generator, values, links };
+}
+
+function* generate(notation: string, nodes: number, random: Random): Incremental<Topology | Links> {
+  const { generator, values } = readSpecification(notation, nodes);
   const result = generator.generate(nodes, values, random);
   const graph = 'next' in result ? yield* result : result;
   if (graph === undefined)

@@ -20,13 +20,20 @@ export function parseNetworkFile(text: string, file: string, load?: (path: strin
   return runToCompletion(parseNetworkFileIncrementally(text, file, load));
 }
 
-/** Incremental version of `parseNetworkFile`, which avoids blocking the event loop on large or untrusted input. */
+/**
+ * Incremental version of `parseNetworkFile`, which avoids blocking the event loop on large or untrusted input.
+ *
+ * @param admit Called before validation, which generates the topology and plans churn. Throws to refuse the scenario.
+ */
 export function* parseNetworkFileIncrementally(
   text: string,
   file: string,
   load: (path: string) => string = rejectIncludes,
+  admit?: (scenario: Scenario) => void,
 ): Incremental<Scenario> {
-  const { value, notes } = yield* readYamlFile(text, file, load, readNetwork);
+  const { value, notes } = yield* readYamlFile(text, file, load, (contents, context) =>
+    readNetwork(contents, context, false, admit),
+  );
   return { ...value, notes };
 }
 
@@ -38,6 +45,7 @@ export function* readNetwork(
   contents: unknown,
   context: ParseContext,
   isStrategyReplaced = false,
+  admit?: (scenario: Scenario) => void,
 ): Incremental<Scenario | undefined> {
   if (!isMap(contents)) {
     context.addProblemAt(
@@ -47,6 +55,7 @@ export function* readNetwork(
     return undefined;
   }
   const scenario = network.read(contents, context);
+  if (scenario !== undefined) admit?.(scenario);
   const problems =
     scenario === undefined
       ? []

@@ -1,6 +1,6 @@
 // Parses YAML files with limits on their size and depth, and reports every problem with its line and column.
 import { Composer, type CST, type Document, Lexer, LineCounter, type Node, Parser } from 'yaml';
-import { PeersterError } from '../../../core/protocol/errors.js';
+import { isOverBudgetError, PeersterError } from '../../../core/protocol/errors.js';
 import { lineError } from '../text-rows.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { type FileProblem, ParseContext } from './shape/shape.js';
@@ -58,7 +58,7 @@ export function* readYamlFile<T>(
       throw new YamlFileError(file, sortByPosition(context.problems));
     return { value, notes: context.notes };
   } catch (error) {
-    if (!(error instanceof PeersterError) || error instanceof YamlFileError) throw error;
+    if (!(error instanceof PeersterError) || error instanceof YamlFileError || isOverBudgetError(error)) throw error;
     const { line = 1, description = error.message } = error.metadata;
     throw new YamlFileError(file, [{ line: Number(line), column: 1, message: description }]);
   }

@@ -7,17 +7,19 @@ import { settings as checkSettings, validateStrategySettings } from '../../../co
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
+import { createPacer } from '../../engines/time-slicing.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import type { HostedNetwork } from '../hosted-network.js';
+import { estimateNamedLinks, estimateNodes } from '../memory-estimates.js';
 import { readStrategy, toNetworkNodeMessage, toTimelineCommand } from '../network-messages.js';
 import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
 
 /**
- * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING or MISSING_SCOPE before
- * adding any node.
+ * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING, MISSING_SCOPE or
+ * MEMORY_BUDGET_EXCEEDED before adding any node.
  */
 export function addNodes(
   hosted: HostedNetwork,
@@ -26,6 +28,9 @@ export function addNodes(
 ): Promise<api.AddNodesResponse> {
   return hosted.runExclusively(async () => {
     const { engine } = hosted;
+    const links = requests.reduce((sum, { neighbors }) => sum + neighbors.length, 0);
+    const estimates = [estimateNodes(engine.kind, requests.length), estimateNamedLinks(links)];
+    hosted.memory.check(estimates);
     const names = assignNames(hosted, requests);
     const programs = requests.map(({ program }) => readProgram(program, policy));
     for (const program of programs) {
@@ -44,16 +49,21 @@ export function addNodes(
       }
     });
     const nodes: number[] = [];
-    for (const [at, node] of requests.entries())
-      nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
+    const pace = createPacer({ signal: hosted.closing, loop: hosted.memory.loop });
+    hosted.memory.reserve(estimates);
     for (const [at, node] of requests.entries()) {
+      await pace();
+      nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
       const value = { ...node, name: names[at] as string, neighbors: [] };
       hosted.added.set(value.name, value);
       if (value.program !== undefined) hosted.commands.omit(`the program of ${value.name}`);
       hosted.commands.add({ $case: 'add', value: { ...value, program: undefined } });
     }
     for (const [at, { neighbors }] of requests.entries()) {
-      for (const neighbor of neighbors) await link(hosted, nodes[at] as number, resolveNodeIndex(engine, neighbor));
+      for (const neighbor of neighbors) {
+        await pace();
+        await link(hosted, nodes[at] as number, resolveNodeIndex(engine, neighbor));
+      }
     }
     return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)) };
   });
@@ -166,10 +176,15 @@ export function restartNodes(
   });
 }
 
-/** Adds links. Throws UNKNOWN_NODE or INVALID_REQUEST before adding any link. */
+/** Adds links. Throws UNKNOWN_NODE, INVALID_REQUEST or MEMORY_BUDGET_EXCEEDED before adding any link. */
 export function addLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
   return hosted.runExclusively(async () => {
-    for (const [a, b] of readLinkEnds(hosted.engine, links)) await link(hosted, a, b);
+    hosted.memory.check([estimateNamedLinks(links.length)]);
+    const pace = createPacer({ signal: hosted.closing, loop: hosted.memory.loop });
+    for (const [a, b] of readLinkEnds(hosted.engine, links)) {
+      await pace();
+      await link(hosted, a, b);
+    }
     return {};
   });
 }

@@ -8,12 +8,11 @@ import { isStrategyName } from '../../../core/dissemination/built-in-strategies.
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
 import { Digest } from '../../engines/digest.js';
-import { runInTimeSlices } from '../../engines/time-slicing.js';
-import { checkNodesFitInHeap } from '../../runner/check-heap.js';
+import { runInTimeSlices, type TimeSlicingOptions } from '../../engines/time-slicing.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
-import { nodeCountProblem } from '../../scenario/checks/scenario.js';
+import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
@@ -32,7 +31,17 @@ import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graph
 import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
 import type { Incremental } from '../../scenario/topology/incremental.js';
 import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
+import { checkFaultCount } from '../admission.js';
 import { HostedNetwork } from '../hosted-network.js';
+import type { MemoryAccount } from '../memory-budget.js';
+import {
+  estimateNetwork,
+  estimateNodes,
+  estimateParsing,
+  estimateTimeline,
+  estimateTimelineEntries,
+  estimateYaml,
+} from '../memory-estimates.js';
 import { NetworkDirectory } from '../network-directory.js';
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
@@ -52,8 +61,8 @@ import { addNodes, readScenarioNode } from './commands.js';
  * Creates and registers a network. If creation fails or the call is canceled, all resources are released.
  *
  * @param restored The directory of a network that is being restored. Its timeline and workload are not started again.
- * @throws PeersterError with the code NAME_IN_USE, INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED or
- *   MISSING_SCOPE.
+ * @throws PeersterError with the code NAME_IN_USE, INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED,
+ *   MISSING_SCOPE or MEMORY_BUDGET_EXCEEDED.
  */
 export function createNetwork(
   networks: NetworkRegistry,
@@ -61,10 +70,10 @@ export function createNetwork(
   call: CallContext,
   restored?: NetworkDirectory,
 ): Promise<HostedNetwork> {
-  return networks.add(request.name, async (name, deleted) => {
+  return networks.add(request.name, async (name, deleted, memory) => {
     const signal = AbortSignal.any([call.signal, deleted]);
     const policy = programPolicyForCall(call, networks.programs);
-    const scenario = await runInTimeSlices(readScenario(request, name, policy), { signal });
+    const scenario = await runInTimeSlices(readScenario(request, memory, policy), slicingOptions(memory, signal));
     networks.checkEngine(scenario.engine);
     await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
     const directory = restored ?? createDirectory(networks, scenario);
@@ -76,7 +85,7 @@ export function createNetwork(
       hosted = await openHostedNetwork(
         networks,
         request,
-        { scenario: opened, directory, initialFaults },
+        { scenario: opened, directory, initialFaults, memory },
         { ...call, signal },
       );
       await startNetwork(hosted, policy, signal, restored === undefined);
@@ -91,17 +100,27 @@ export function createNetwork(
   });
 }
 
+/** Returns options that measure the heap after each slice, and refuse a plan as soon as it has too many entries. */
+function slicingOptions(memory: MemoryAccount, signal: AbortSignal): TimeSlicingOptions {
+  return {
+    signal,
+    loop: memory.loop,
+    onProgress: ({ unit, count }) => void (unit === 'commands' && memory.check([estimateTimelineEntries(count)])),
+  };
+}
+
 interface RequestedNetwork {
   /** The requested scenario. For a restored network, the topology is replaced by the saved links. */
   readonly scenario: Scenario;
   readonly directory: NetworkDirectory | undefined;
   readonly initialFaults: readonly LinkFault[];
+  readonly memory: MemoryAccount;
 }
 
 async function openHostedNetwork(
   networks: NetworkRegistry,
   request: CreateNetworkRequest,
-  { scenario: requested, directory, initialFaults }: RequestedNetwork,
+  { scenario: requested, directory, initialFaults, memory }: RequestedNetwork,
   call: CallContext,
 ): Promise<HostedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
@@ -109,7 +128,8 @@ async function openHostedNetwork(
   const { scenario, remove } = await receiveStrategies(requested, request);
   const hasPrivateNodes = hasAccessControl(call);
   const options = {
-    setUp: { signal: call.signal },
+    setUp: slicingOptions(memory, call.signal),
+    loop: memory.loop,
     audit,
     hasPrivateNodes,
     dataDirectory: directory?.nodes,
@@ -125,6 +145,7 @@ async function openHostedNetwork(
     programs,
     digest,
     request,
+    memory,
   });
   hosted.closing.addEventListener('abort', remove);
   return hosted;
@@ -144,7 +165,10 @@ async function startNetwork(
   await addUnlinkedNodes(hosted, request as CreateNetworkRequest, policy, isNew);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  if (isNew) network.startSchedule(network.scenario.warmUp);
+  if (!isNew) return;
+  const { engine, nodes, timeline, warmUp } = network.scenario;
+  hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
+  await runInTimeSlices(network.startScheduleIncrementally(warmUp), { signal, loop: hosted.memory.loop });
 }
 
 /** Creates the directory in which a new network is persisted. Returns undefined if the network is not persistent. */
@@ -229,20 +253,25 @@ async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkReq
   return writeUploadedStrategies(scenario, files);
 }
 
-function* readScenario(request: CreateNetworkRequest, name: string, policy: ProgramPolicy): Incremental<Scenario> {
+/** Converts a request to a scenario, and reserves the memory for its nodes, links and workloads. */
+function* readScenario(
+  request: CreateNetworkRequest,
+  memory: MemoryAccount,
+  policy: ProgramPolicy,
+): Incremental<Scenario> {
   const { settings, links, shape, strategy } = request;
-  if (shape?.$case === 'networkFile') return yield* scenarioFromFile(request, shape.value, name, policy);
+  if (shape?.$case === 'networkFile') return yield* scenarioFromFile(request, shape.value, memory, policy);
   const program = readProgram(request.program, policy);
   const attached = readAttached(request, policy);
   const engine = readEngine(request.engine) ?? defaultEngine(program, attached);
   const seed = readSeed(request.seed) ?? chooseDefaultSeed();
   const programs = programChoices(engine, program ?? defaultProgramFor(engine, policy));
-  return {
+  const scenario: Scenario = {
     ...EMPTY_SCENARIO,
-    name,
+    name: memory.network,
     engine,
     seed,
-    ...(yield* readGraph(request, engine, policy)),
+    ...(yield* readGraph(request, engine, policy, memory)),
     settings,
     links: readLinkSettings(links),
     strategy: readStrategy(strategy, policy),
@@ -250,6 +279,8 @@ function* readScenario(request: CreateNetworkRequest, name: string, policy: Prog
     storage: request.storage ? RELIABLE_DISK : undefined,
     attached,
   };
+  memory.reserve(estimateNetwork(scenario));
+  return scenario;
 }
 
 /** Returns the nodes to attach to. Throws MISSING_SCOPE if a caller without the admin scope supplies addresses. */
@@ -293,7 +324,7 @@ function defaultProgramFor(engine: EngineKind, { defaultProgram }: ProgramPolicy
 function* scenarioFromFile(
   request: CreateNetworkRequest,
   text: string,
-  name: string,
+  memory: MemoryAccount,
   policy: ProgramPolicy,
 ): Incremental<Scenario> {
   const { names, nodes, settings, links, program } = request;
@@ -307,7 +338,7 @@ function* scenarioFromFile(
     throw invalidRequest(
       'a network file can be combined only with name, engine, seed and strategy; omit the other options',
     );
-  const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
+  const scenario = yield* parseWithinBudget(request, text, memory);
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
   for (const each of strategiesOf({ ...scenario, strategy })) checkStrategyAllowed(each, policy);
   if (scenario.programs.length > 0) checkProgramsAllowed(policy);
@@ -324,13 +355,33 @@ function* scenarioFromFile(
   return {
     ...scenario,
     attached: scenario.attached.length > 0 ? scenario.attached : readAttached(request, policy),
-    name,
+    name: memory.network,
     engine,
     seed,
     strategy,
     storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
     programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
   };
+}
+
+/** Parses a network file, and reserves the network's memory before validation starts to build parts of it. */
+function* parseWithinBudget(request: CreateNetworkRequest, text: string, memory: MemoryAccount): Incremental<Scenario> {
+  const releases = [memory.reserve([estimateYaml(text)])];
+  const load = (path: string): string => {
+    const content = readSentFile(request, path);
+    releases.push(memory.reserve([estimateParsing(content.length)])); // Aliases can load the same file many times.
+    return content;
+  };
+  return yield* parseNetworkFileIncrementally(text, 'file', load, (scenario) => {
+    const engine = readEngine(request.engine) ?? scenario.engine;
+    checkSize(engine, scenario.nodes.length);
+    const problem = complexityProblem(scenario);
+    if (problem !== undefined) throw invalidRequest(problem);
+    checkFaultCount(scenario.links.length);
+    for (const release of releases) release();
+    memory.reserve(estimateNetwork({ ...scenario, engine }));
+    memory.check(estimateTimeline(engine, scenario.nodes.length, scenario.timeline));
+  });
 }
 
 /** Returns the contents of a file that the network file refers to. Throws if the request does not include the file. */
@@ -358,11 +409,13 @@ function* readGraph(
   request: CreateNetworkRequest,
   engine: EngineKind,
   policy: ProgramPolicy,
+  memory: MemoryAccount,
 ): Incremental<Pick<Scenario, 'nodes' | 'topology' | 'describedLinks' | 'notes'>> {
   const { shape, names } = request;
   if (shape?.$case === 'topology') {
     const { name, nodes } = shape.value;
     checkSize(engine, nodes);
+    memory.check([estimateNodes(engine, nodes)]);
     if (names.length > nodes)
       throw invalidRequest(`too many names: got ${names.length} for a topology of ${nodes} nodes`);
     const all = Array.from({ length: nodes }, (_, at) => names[at] ?? `n${at + 1}`);
@@ -415,5 +468,4 @@ async function addUnlinkedNodes(
 function checkSize(engine: EngineKind, nodes: number): void {
   const problem = nodeCountProblem(engine, nodes);
   if (problem !== undefined) throw invalidSetting(problem);
-  if (engine === 'emulated') checkNodesFitInHeap(nodes);
 }

@@ -96,9 +96,9 @@ test('the emulator spreads a busy millisecond over several event-loop iterations
     behavior: { ...IDEAL_LINKS, transitTime: () => 0 },
   });
   const seen = new Set<number>();
-  await network.time.until(() => seen.add(network.events).size < 0, 0);
+  await network.time.until(() => seen.add(network.work).size < 0, 0);
   expect(network.time.now).toBe(0);
-  expect(seen).toEqual(new Set([network.events]));
+  expect(seen).toEqual(new Set([network.work]));
   expect(iterations).toBeGreaterThan(3);
 });
 
@@ -108,7 +108,7 @@ test('the emulator processes fewer events per batch if the network has stdio nod
     eventLimits.push(maxEvents) === 0;
   const simulation = {
     now: 0,
-    events: 0,
+    work: 0,
     isIdle: false,
     isDue: true,
     isInterrupted: false,

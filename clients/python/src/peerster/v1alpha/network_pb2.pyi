@@ -24,6 +24,8 @@ command-line users. The following errors are common to many methods and are not 
 - FAILED_PRECONDITION (INVALID_STATE): The network is still being created.
 - FAILED_PRECONDITION (PROGRAM_FAILED): An external program failed to build, start or execute a command.
 - FAILED_PRECONDITION (DISK_FAILED): The change was applied, but the server could not save it to its data directory.
+- RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The request does not fit in the memory budget that all networks of the
+  server share, or the server stopped the network because it outgrew the budget.
 - UNIMPLEMENTED (UNSUPPORTED): The network's engine does not support the operation.
 - UNAVAILABLE (CLOSED): The network is being deleted, or the server is shutting down.
 - UNAUTHENTICATED (UNAUTHENTICATED): The server requires a client certificate or a bearer token, and the call has no

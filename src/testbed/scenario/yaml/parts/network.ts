@@ -2,7 +2,9 @@
 // and the JSON Schema are generated from these definitions. The top-level keys are at the end of this file, after the
 // nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
+import { validateTestbedNodeName } from '../../../../core/protocol/node-name.js';
 import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
+import { catchError } from '../../checks/problem.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
 import { withDefaultCourseCommands } from '../../programs/commands.js';
@@ -142,7 +144,11 @@ const nodes: YamlSchema<readonly ScenarioNode[]> = {
 function readNumberedNodes(node: Node, context: ParseContext): readonly ScenarioNode[] | undefined {
   if (isMap(node)) {
     const read = counted.read(node, context);
-    return read === undefined ? undefined : numberedNodes(read.count, read.prefix ?? 'n');
+    if (read === undefined) return undefined;
+    const { count: nodeCount, prefix = 'n' } = read;
+    // Validate the first name before repeating the prefix for every node.
+    const error = catchError(() => validateTestbedNodeName(`${prefix}1`));
+    return error === undefined ? numberedNodes(nodeCount, prefix) : context.addProblem(node, error.message);
   }
   if (!isScalar(node) || typeof node.value !== 'number')
     return context.addProblem(node, `"nodes" must be ${nodes.title}`);

@@ -15,7 +15,7 @@ import {
   stringify,
   visit,
 } from 'yaml';
-import { invalidRequest } from '../../../../core/protocol/errors.js';
+import { invalidRequest, isOverBudgetError } from '../../../../core/protocol/errors.js';
 import type { AddNote, TraceTimeOrigin } from '../../text-rows.js';
 
 /** A JSON Schema (draft 2020-12). */
@@ -35,6 +35,9 @@ export interface YamlSchema<T> {
  * ("billion laughs").
  */
 const MAX_VALUES = 500_000;
+
+/** Total length of the problems after which further problems are dropped. Aliases can repeat a long invalid value. */
+const MAX_PROBLEM_CHARACTERS = 1_000_000;
 
 /** An error at a position in a file. Lines and columns start at 1. */
 export interface FileProblem {
@@ -61,6 +64,7 @@ export class ParseContext {
   private readonly sources = new WeakMap<object, Node>();
   private targets: ReadonlyMap<Alias, Node> | undefined;
   private values = 0;
+  private problemCharacters = 0;
 
   /**
    * @param load Returns the contents of a file, given its path relative to this document. Throws if the file cannot be
@@ -90,6 +94,7 @@ export class ParseContext {
       this.includedFiles.push({ path, text });
       return parse(text, (message) => this.notes.push(`${path}: ${message}`), this.clock);
     } catch (error) {
+      if (isOverBudgetError(error)) throw error;
       const { message, cause } = error as Error & { readonly cause?: { readonly code?: string } };
       if (ifMissing === undefined || cause?.code !== 'ENOENT') return this.addProblem(where, `${path}: ${message}`);
       this.notes.push(`${path}: ${message}`);
@@ -140,6 +145,8 @@ export class ParseContext {
   }
 
   addProblemAt(offset: number, message: string): void {
+    if (this.problemCharacters > MAX_PROBLEM_CHARACTERS) return;
+    this.problemCharacters += message.length;
     const { line, col: column } = this.lines.linePos(offset);
     this.problems.push({ line, column, message });
   }
