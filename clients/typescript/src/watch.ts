@@ -147,7 +147,7 @@ async function* openStream(
       yield response;
       // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
       if (!state.isVirtual && timeout !== undefined)
-        timer = failAfter(timeout + RESPONSE_TIMEOUT_MS, timeoutError(timeout));
+        timer = failAfter(timeout + RESUBSCRIBE_TIMEOUT_MS, timeoutError(timeout));
       if (state.isVirtual ? advanceTime !== false : timeout !== undefined)
         await awaitNextMessage(connection, state, options, callOptions);
     }
