@@ -177,7 +177,7 @@ export class PeerStates {
     this.names[this.rowOf(peer, index)] = name;
   }
 
-  /** Returns the time of the first rumor that was sent to a peer since its last packet, or undefined if there is none. */
+  /** Returns the time of the first rumor that was sent to a peer since its last packet, if any. */
   awaitedSince(peer: Peer, index: number): number | undefined {
     const row = this.rowOf(peer, index);
     const cell = row < 0 ? 0 : (this.cells[ROW_SIZE * row + 2] as number);

@@ -240,7 +240,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   }
 }
 
-/** Timeout for the lookups at startup. They are retried later, so that a node can start while its DNS server is down. */
+/** Timeout for the lookups at startup. They are retried later, so a node can start while DNS is down. */
 const STARTUP_LOOKUP_TIMEOUT_MS = 2_000;
 
 /** Resolves the configured addresses. A failed lookup yields its error, but an unusable numeric address throws. */
