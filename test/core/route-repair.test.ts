@@ -140,6 +140,16 @@ describe('neighbor names', () => {
     expect(node.wait(1).receive(a, SUPPORT).node.routes.nextHop('Ann')).toBe(a);
   });
 
+  test('routes stop following a neighbor once nodes without names have taken over both addresses', () => {
+    const node = relay()
+      .receive(a, { ...SUPPORT, name: 'Ann' })
+      .receive(outsider, { ...SUPPORT, name: 'Ann' })
+      .receive(a, vector())
+      .wait(1)
+      .receive(outsider, vector());
+    expect(node.node.routes.nextHop('Ann')).toBe(a);
+  });
+
   test('a name from an unvalidated peer is ignored', () => {
     const node = relay({ amplificationLimit: 3 })
       .receive(a, { ...SUPPORT, name: 'Ann' })

@@ -260,7 +260,9 @@ export class Peers extends PeerTable {
    */
   currentAddress(peer: Peer): Peer {
     const moved = this.moves?.get(peer);
-    if (moved === undefined || this.nameOf(moved) !== this.nameOf(peer)) return peer;
+    if (moved === undefined) return peer;
+    const name = this.nameOf(peer);
+    if (name === undefined || name !== this.nameOf(moved)) return peer;
     return (this.lastHeard(moved) ?? -1) > (this.lastHeard(peer) ?? -1) ? moved : peer;
   }
 
