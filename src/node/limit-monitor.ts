@@ -22,6 +22,9 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   configuredPeers: 'refused to add a peer (TOO_MANY_PEERS)',
   discoveredPeers: 'evicted the discovered peer that was silent the longest',
   maxRumorId: 'refused a message because the node has run out of rumor IDs (IDS_EXHAUSTED)',
+  heldPackets: 'a private message will not be retransmitted because too many packets are unacknowledged',
+  heldPacketBytes: 'a private message will not be retransmitted because too much data is unacknowledged',
+  routeDiscoveries: 'skipped a route discovery because too many are in progress',
   searches: 'refused a search (TOO_MANY_SEARCHES)',
   searchMatches: 'omitted search results; use more specific keywords',
   searchKeywords: 'ignored some keywords of a search request',
@@ -68,8 +71,8 @@ type Fields = Readonly<Record<string, string | number>>;
  */
 export class LimitMonitor {
   private readonly counts = new Map<LimitName, number>();
-  /** Limits that were logged too recently to be logged again. */
-  private readonly muted = new Set<LimitName>();
+  /** Limits that were logged too recently to be logged again, with the log fields of their latest occurrence. */
+  private readonly muted = new Map<LimitName, Fields | undefined>();
 
   constructor(private readonly report: DiagnosticReporter) {}
 
@@ -85,7 +88,8 @@ export class LimitMonitor {
    */
   record(name: LimitName, count = 1, fields?: Fields): void {
     this.counts.set(name, this.countOf(name) + count);
-    if (!this.muted.has(name)) this.log(name, fields);
+    if (this.muted.has(name)) this.muted.set(name, fields);
+    else this.log(name, fields);
   }
 
   /** Records the limit that caused an error from `limitError`. Ignores all other errors. */
@@ -96,12 +100,12 @@ export class LimitMonitor {
 
   private log(name: LimitName, fields: Fields | undefined): void {
     const total = this.countOf(name);
-    this.muted.add(name);
+    this.muted.set(name, fields);
     this.report('warn', `limit reached: ${LIMIT_EFFECTS[name] ?? name}`, { limit: name, ...fields, total });
     if (LOGGED_ONCE.has(name)) return;
     setTimeout(() => {
-      this.muted.delete(name);
-      if (this.countOf(name) > total) this.log(name, fields);
+      if (this.countOf(name) > total) this.log(name, this.muted.get(name));
+      else this.muted.delete(name);
     }, LOG_INTERVAL_MS).unref();
   }
 }

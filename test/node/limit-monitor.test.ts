@@ -23,6 +23,14 @@ test('LimitMonitor logs the first occurrence immediately and summarizes later oc
   expect(logged).toEqual([{ limit: 'origins', total: 105 }]);
 });
 
+test('LimitMonitor summarizes with the fields of the latest occurrence', () => {
+  const { logged, limits } = createMonitor();
+  limits.record('queuedOutputBytes', 1, { reason: 'slow reader' });
+  limits.record('queuedOutputBytes', 1, { reason: 'full disk' });
+  vi.advanceTimersByTime(60_000);
+  expect(logged).toMatchObject([{ reason: 'slow reader' }, { reason: 'full disk' }]);
+});
+
 test('LimitMonitor logs a full log only once but counts every eviction', () => {
   const { logged, limits } = createMonitor();
   limits.record('logBytes');

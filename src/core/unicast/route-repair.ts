@@ -239,10 +239,15 @@ export class RouteRepair implements PacketRouter, Timer {
    * private messages, because remote nodes can cause every other packet.
    */
   private hold(original: UnicastPacket, from: Peer | undefined): HeldPacket | undefined {
-    const share = original.kind === 'private' && from === undefined ? 1 : 0.5;
-    const bytes = this.parts.context.outbox.sizeOf(original);
-    if (this.held.size >= share * LIMITS.heldPackets || this.heldBytes + bytes > share * LIMITS.heldPacketBytes)
+    const { outbox } = this.parts.context;
+    const isOwnMessage = original.kind === 'private' && from === undefined;
+    const share = isOwnMessage ? 1 : 0.5;
+    const bytes = outbox.sizeOf(original);
+    const hasTooMany = this.held.size >= share * LIMITS.heldPackets;
+    if (hasTooMany || this.heldBytes + bytes > share * LIMITS.heldPacketBytes) {
+      if (isOwnMessage) outbox.onLimit?.(hasTooMany ? 'heldPackets' : 'heldPacketBytes');
       return undefined;
+    }
     const held: HeldPacket = {
       packet: this.retainable(original),
       bytes,
@@ -333,9 +338,12 @@ export class RouteRepair implements PacketRouter, Timer {
   private discover(destination: string, failure: Failure, isOwn: boolean): Discovery | undefined {
     const running = this.discoveries.get(destination);
     if (running !== undefined) return running;
-    const isFull = this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries;
     const isOtherNode = destination !== this.parts.context.name && isValidName(destination);
-    if (isFull || !isOtherNode || !this.discovery.isAvailable) return undefined;
+    if (!isOtherNode || !this.discovery.isAvailable) return undefined;
+    if (this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries) {
+      if (isOwn) this.parts.context.outbox.onLimit?.('routeDiscoveries');
+      return undefined;
+    }
     const discovery = { round: 0, deadline: 0, onEnd: [] };
     this.discoveries.set(destination, discovery);
     this.emit(destination, failure);
