@@ -207,6 +207,8 @@ export const LIMITS = {
   callsPerConnection: 4_352,
   /** Maximum size of an API request message, in bytes. Files are streamed and can be larger. */
   requestBytes: 4_194_304,
+  /** Memory budget that all networks of a network server share, as a percentage of the heap limit. */
+  serverMemoryPercent: 65,
   /** Maximum number of datagrams that wait for the operating system to send them. */
   pendingSends: 16_384,
   /** Maximum size of the datagrams that wait for the operating system to send them, in bytes. */

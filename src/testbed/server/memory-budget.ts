@@ -10,11 +10,13 @@
 import { getHeapStatistics } from 'node:v8';
 import { formatBytes } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { BINARY_UNITS } from '../../core/units.js';
+import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { EVENT_LOOP, type EventLoop } from '../engines/time-slicing.js';
 
 /** Fraction of the heap that requests can reserve. The garbage collector and temporary objects need the rest. */
-const BUDGET_FRACTION = 0.65;
+const BUDGET_FRACTION = LIMITS.serverMemoryPercent / 100;
 /** Fraction of the heap at which a network is stopped. Above 80%, V8 may abort if garbage collection is slow. */
 const STOP_FRACTION = 0.75;
 /** Fraction of the heap above which growth is charged to networks. Charging costs a minor collection per slice. */
@@ -59,10 +61,14 @@ export class MemoryBudget {
   private growthSinceDecay = 0;
   private nextCollectionAt = 0;
 
-  /** @param onExceeded Called with the error message whenever a request is refused or a network is stopped. */
+  /**
+   * @param limits Monitor that logs refused requests at a limited rate, because a client can repeat a request.
+   * @param onStopped Called with the error message whenever a network is stopped.
+   */
   constructor(
     private readonly heap: Heap,
-    private readonly onExceeded: (message: string) => void = () => {},
+    private readonly limits?: LimitMonitor,
+    private readonly onStopped: (message: string) => void = () => {},
   ) {
     this.limitBytes = Math.floor(heap.limitBytes * BUDGET_FRACTION);
   }
@@ -168,7 +174,8 @@ export class MemoryBudget {
     const megabytes = 256 * Math.ceil(neededBytes / BUDGET_FRACTION / (256 * BINARY_UNITS.MiB));
     const message = `${problem}, or raise the budget by starting the server with NODE_OPTIONS=--max-old-space-size=${megabytes}`;
     this.counts[action]++;
-    this.onExceeded(message);
+    if (action === 'stopped') this.onStopped(message);
+    else this.limits?.record('serverMemoryPercent', 1, { budgetBytes: this.limitBytes });
     return new PeersterError('MEMORY_BUDGET_EXCEEDED', message, { budgetBytes: String(this.limitBytes) });
   }
 }

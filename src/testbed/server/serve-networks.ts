@@ -72,7 +72,7 @@ export const NETWORK_PORT_LABELS: PortLabels = {
 export async function serveNetworks(options: ServeNetworksOptions): Promise<NetworkServer> {
   const shutdown = new AbortController();
   setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
-  const budget = new MemoryBudget(openProcessHeap(), options.onNotice);
+  const budget = new MemoryBudget(openProcessHeap(), options.limits, options.onNotice);
   const metrics = await serveMetrics(options, budget, shutdown.signal);
   const networks = new NetworkRegistry(
     options.programs,

@@ -6,6 +6,7 @@ import { createCallContext } from '../../../src/api/call-context.js';
 import { createServiceClient, type RpcMethod } from '../../../src/api/rpc-method.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
+import { LimitMonitor } from '../../../src/node/limit-monitor.js';
 import { type Heap, MemoryBudget } from '../../../src/testbed/server/memory-budget.js';
 import { NetworkRegistry } from '../../../src/testbed/server/network-registry.js';
 import { createInProcessApi } from '../../../src/testbed/server/network-service.js';
@@ -31,7 +32,7 @@ class FakeHeap implements Heap {
 function startServer() {
   const heap = new FakeHeap();
   const log: string[] = [];
-  const budget = new MemoryBudget(heap, (line) => void log.push(line));
+  const budget = new MemoryBudget(heap, new LimitMonitor((_, line) => log.push(line)), (line) => void log.push(line));
   const registry = new NetworkRegistry(undefined, undefined, undefined, undefined, budget);
   onTestFinished(() => registry.close());
   const api = createInProcessApi(registry);
@@ -76,6 +77,13 @@ describe('admission control', () => {
     expect(log).toEqual([expect.stringContaining('NODE_OPTIONS=--max-old-space-size=')]);
     expect(budget.counts).toEqual({ refused: 1, stopped: 0 });
     expect(budget.reservedBytes).toBe(0);
+  });
+
+  test('logs repeated refusals once but counts each refusal', async () => {
+    const { networks, budget, log } = startServer();
+    for (let count = 0; count < 3; count++)
+      await expect(networks.createNetwork(networkRequest('ring', 100_000))).rejects.toThrow('memory budget');
+    expect([log.length, budget.counts.refused]).toEqual([1, 3]);
   });
 
   test('shares the budget between networks until one is deleted', async () => {
