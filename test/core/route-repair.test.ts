@@ -15,6 +15,7 @@ import {
   rumor,
   status,
 } from '../../src/core/protocol/packet.js';
+import { encodedSize } from '../../src/wire/codec.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
 
 const [a, b, course, outsider] = [peer(1), peer(2), peer(3), peer(4)];
@@ -76,6 +77,19 @@ describe('relaying packets', () => {
 });
 
 describe('holding packets', () => {
+  test('a node among course nodes sends no capability query for a packet that it cannot forward', () => {
+    const node = new NodeHarness({ peers: [course, a], settings: { extensions: 1 } }).wait(60_000).clear();
+    node.receive(course, privateMessage('Cid', 0, 'hi', 'Absent', 5)).wait(10_000);
+    expect(node.takeSent()).toEqual([]);
+  });
+
+  test('a packet that leaves no room for a route header is forwarded as it is and starts no discovery', () => {
+    const withText = (length: number) => privateMessage('Cid', 0, 'x'.repeat(length), 'Bob', 5);
+    const packet = withText(60_000 + LIMITS.datagramBytes - encodedSize(withText(60_000)));
+    const sent = relay().receive(course, packet).wait(10_000).takeSent();
+    expect(sent.map((each) => [encodedSize(each.packet), each.to])).toEqual([[LIMITS.datagramBytes, b]]);
+  });
+
   test('a data reply without a route is held, with its own copy of the block, until a route is found', () => {
     const data = new Uint8Array([1]);
     const node = relay().receive(course, dataReply('Cid', 'Eve', 5, HASH, data));
@@ -122,6 +136,13 @@ describe('route repair limits', () => {
     const node = relay({ amplificationLimit: 3 });
     for (let id = 1; id <= 1_000; id++) node.receive(from, routeRequest(id, 'Eve', 5));
     expect(node.takePackets('routeRequest').filter(({ to }) => to === b)).toHaveLength(allowed);
+  });
+
+  test('spoofed peers cannot use up the flood rate that validated peers need', () => {
+    const node = relay({ amplificationLimit: 3 });
+    for (let at = 0; at < LIMITS.discoveredPeers; at++) node.receive(peer(10_000 + at), routeAck(1, 0));
+    for (let id = 1; id <= 20; id++) node.receive(a, routeRequest(id, 'Eve', 5));
+    expect(node.takePackets('routeRequest').filter(({ to }) => to === b)).toHaveLength(20);
   });
 
   test('a packet from an unvalidated peer is neither held nor starts a discovery', () => {

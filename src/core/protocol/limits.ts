@@ -126,8 +126,10 @@ export const LIMITS = {
   routeRequestRate: 200,
   /** Maximum number of new route requests per second that a node accepts from all unvalidated peers together. */
   unvalidatedRouteRequestRate: 4,
-  /** Maximum number of datagrams per second that a node sends to flood route requests. */
+  /** Maximum number of datagrams per second that a node sends to validated peers to flood route requests. */
   routeFloodRate: 4_096,
+  /** Maximum number of route requests per second that a node sends to all unvalidated peers together. */
+  unvalidatedRouteFloodRate: 1_024,
   /** Maximum number of searches that a node keeps, including ended searches that still accept late replies. */
   searches: 64,
   /**

@@ -53,16 +53,23 @@ export class RouteDiscovery {
   /** Limits the requests from all unvalidated peers together, because their addresses may be spoofed. */
   private unvalidatedLimiter: RateLimiter | undefined = undefined;
   private readonly floodLimiter = new RateLimiter(LIMITS.routeFloodRate, LIMITS.routeFloodRate);
+  /** Unvalidated peers have their own limit, so that spoofed addresses cannot keep requests from real neighbors. */
+  private unvalidatedFloodLimiter: RateLimiter | undefined = undefined;
   /** Time of the last unanswered capability query to each peer, in milliseconds. */
   private queriedAt: Map<Peer, number> | undefined = undefined;
 
   constructor(private readonly parts: RoutingComponents) {}
 
-  /** Returns whether any neighbor supports route discovery or has not revealed its capabilities yet. */
-  get isAvailable(): boolean {
+  /**
+   * Returns whether any neighbor supports route discovery. For a packet that this node created, a neighbor that has not
+   * revealed its capabilities also counts. For a forwarded packet it does not, so that traffic between course nodes
+   * causes no capability queries.
+   */
+  isAvailable(isOwn: boolean): boolean {
     const { peers, settings } = this.parts;
     if (settings.extensions === 0) return false;
-    for (const peer of peers.all) if (peers.hasCapability(peer, Capability.routes) || this.isUnknown(peer)) return true;
+    for (const peer of peers.all)
+      if (peers.hasCapability(peer, Capability.routes) || (isOwn && this.isUnknown(peer))) return true;
     return false;
   }
 
@@ -139,8 +146,14 @@ export class RouteDiscovery {
 
   private sendRequest({ id, destination, hopLimit, upstream }: Path, to: Peer): void {
     const { outbox, now } = this.parts.context;
-    if (to !== upstream && this.floodLimiter.tryAcquire(NO_PEER, now))
+    if (to !== upstream && this.floodLimiterFor(to).tryAcquire(NO_PEER, now))
       outbox.send(routeRequest(id, destination, hopLimit - 1), to);
+  }
+
+  private floodLimiterFor(peer: Peer): RateLimiter {
+    if (!this.parts.peers.isUnvalidated(peer)) return this.floodLimiter;
+    const rate = LIMITS.unvalidatedRouteFloodRate;
+    return (this.unvalidatedFloodLimiter ??= new RateLimiter(rate, rate));
   }
 
   private isUnknown(peer: Peer): boolean {

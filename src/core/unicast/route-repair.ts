@@ -48,6 +48,9 @@ const ROUND_TIMEOUTS = [0.25, 1, 1.25];
 /** Hop limit of the first round, which finds nearby nodes without flooding the network (RFC 3561, section 6.4). */
 const FIRST_ROUND_HOPS = 2;
 
+/** Upper bound on the bytes that a route header and a private message ID add to a packet. */
+const MAX_OVERHEAD_BYTES = 32;
+
 type Failure = Extract<RouteRepairStep, 'no-route' | 'loop' | 'hop-limit' | 'no-ack'>;
 
 interface HeldPacket {
@@ -211,7 +214,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const { destination } = packet;
     const nextHop = this.routes.nextHop(destination);
     const isUsable = nextHop !== undefined && !this.isUnconfirmed(nextHop);
-    const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.discovery.isAvailable;
+    const shouldHold = isUsable ? this.wantsAck(packet, from, nextHop) : this.discovery.isAvailable(from === undefined);
     const held = shouldHold ? this.hold(packet, from) : undefined;
     if (held !== undefined) {
       // Wait for a discovery that is in progress, so that the packet does not overtake earlier packets.
@@ -235,14 +238,16 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 
   /**
-   * Stores a packet, or returns undefined if too many are held. Half of the capacity is reserved for this node's own
-   * private messages, because remote nodes can cause every other packet.
+   * Stores a packet, or returns undefined if it is too large or too many are held. Half of the capacity is reserved for
+   * this node's own private messages, because remote nodes can cause every other packet.
    */
   private hold(original: UnicastPacket, from: Peer | undefined): HeldPacket | undefined {
     const { outbox } = this.parts.context;
     const isOwnMessage = original.kind === 'private' && from === undefined;
     const share = isOwnMessage ? 1 : 0.5;
     const bytes = outbox.sizeOf(original);
+    // An oversized attempt would never be acknowledged, which would let the sender displace a working route.
+    if (bytes + MAX_OVERHEAD_BYTES > LIMITS.datagramBytes) return undefined;
     const hasTooMany = this.held.size >= share * LIMITS.heldPackets;
     if (hasTooMany || this.heldBytes + bytes > share * LIMITS.heldPacketBytes) {
       if (isOwnMessage) outbox.onLimit?.(hasTooMany ? 'heldPackets' : 'heldPacketBytes');
@@ -339,7 +344,7 @@ export class RouteRepair implements PacketRouter, Timer {
     const running = this.discoveries.get(destination);
     if (running !== undefined) return running;
     const isOtherNode = destination !== this.parts.context.name && isValidName(destination);
-    if (!isOtherNode || !this.discovery.isAvailable) return undefined;
+    if (!isOtherNode || !this.discovery.isAvailable(isOwn)) return undefined;
     if (this.discoveries.size >= (isOwn ? 1 : 0.5) * LIMITS.routeDiscoveries) {
       if (isOwn) this.parts.context.outbox.onLimit?.('routeDiscoveries');
       return undefined;
