@@ -308,6 +308,14 @@ describe('parseGraph with GraphML', () => {
       graphml('<graph>', '<hyperedge/>', '</graph>'),
       /^line 4: hyperedges are not supported; use one edge for each pair of nodes/,
     ],
+    [
+      graphml('<graph><edge source="a" target="b">', '<data key="delay">1</data>', '<data key="delay">2</data>'),
+      /^line 5: <edge> has more than one <data> element for "delay"; keep only one value$/,
+    ],
+    [
+      graphml('<key id="k" attr.name="label"/><graph><node id="a"><data key="k">x</data><data key="label">y</data>'),
+      /^line 3: <node> has more than one <data> element for "label"/,
+    ],
     [graphml('<graph><node id="&x;"/></graph>'), /^line 3: invalid XML: undefined entity/],
     [graphml('<graph>', '<a>'.repeat(30_000)), /^line 4: elements are nested more than 100 levels deep/],
   ])('parseGraph rejects the GraphML document %.80j with a helpful message', (text, message) => {
@@ -353,6 +361,7 @@ graph [
     ['graph [\nnode [ label "a" ] ]', 'line 2: the "node" list is missing the "id" key'],
     ['graph [\nnode [ id 1 ]\nedge [ source 1 target 2 ] ]', 'line 3: an edge refers to unknown node "2"'],
     ['graph [\nnode [ id 1 ]', 'line 2: the "graph" list is missing its closing "]"'],
+    ['graph [ node [ id 1 label "a"\nlabel "b" ] ]', 'line 2: duplicate key "label"'],
     ['graph [ ]\n]', 'line 2: unexpected "]"'],
     ['graph [ node [ id 1\nlabel "x ] ]', 'line 2: unterminated quote'],
     ['graph [ ]\ngraph [ ]', 'line 2: the file must contain only one graph'],

@@ -16,7 +16,7 @@ import {
 } from '../../unsupported-formats.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
-import { countLines, GraphBuilder, isLinkAttribute, type NamedGraph } from './named-graph.js';
+import { countLines, GraphBuilder, isLinkAttribute, LABEL_ATTRIBUTES, type NamedGraph } from './named-graph.js';
 
 /**
  * Parses a graph in GraphML, GML, edge list or adjacency list format.
@@ -300,7 +300,7 @@ class GmlReader {
   }
 
   private setAttribute(key: string, value: string, line: number): void {
-    const isUsed = ['id', 'source', 'target'].includes(key) || isLinkAttribute(key);
+    const isUsed = ['id', 'source', 'target', ...LABEL_ATTRIBUTES].includes(key) || isLinkAttribute(key);
     if (isUsed && this.item?.attributes.has(key)) throw lineError(line, `duplicate key "${key}"; keep only one value`);
     this.item?.attributes.set(key, value);
   }

@@ -67,6 +67,8 @@ interface Item {
   readonly tag: SaxesTagNS;
   readonly line: number;
   readonly attributes: Map<string, string>;
+  /** Attribute names of the `<data>` elements so far. */
+  readonly dataNames: Set<string>;
 }
 
 class GraphmlReader {
@@ -94,9 +96,9 @@ class GraphmlReader {
     if (tag.local === 'key') this.declareKey(tag, line);
     if (tag.local === 'node' || tag.local === 'edge') {
       for (const name of tag.local === 'node' ? ['id'] : ['source', 'target']) attribute(tag, name, line);
-      this.item = { tag, line, attributes: new Map() };
+      this.item = { tag, line, attributes: new Map(), dataNames: new Set() };
     }
-    if (tag.local === 'data') this.beginText(this.nameOf(attribute(tag, 'key', line)));
+    if (tag.local === 'data') this.beginData(this.nameOf(attribute(tag, 'key', line)), line);
     if (tag.local === 'default') this.beginText('default');
     if (tag.local === 'NodeLabel') this.beginText('label'); // The yEd editor stores labels in this element.
   }
@@ -135,6 +137,15 @@ class GraphmlReader {
 
   private nameOf(key: string): string {
     return this.keys.get(key)?.name ?? key;
+  }
+
+  /** Starts a `<data>` element. An ignored attribute may repeat, because none of its values affects the graph. */
+  private beginData(name: string, line: number): void {
+    const { item } = this;
+    if (item?.dataNames.has(name) && isRead(item.tag.local as 'node' | 'edge', name))
+      throw lineError(line, `<${item.tag.name}> has more than one <data> element for "${name}"; keep only one value`);
+    item?.dataNames.add(name);
+    this.beginText(name);
   }
 
   private beginText(name: string): void {
