@@ -17,8 +17,13 @@ export async function awaitRoute(
   if (control.query(({ routes }) => routes.nextHop(destination)) !== undefined) return;
   const aborted = AbortSignal.any(signal === undefined ? [control.closing] : [control.closing, signal]);
   aborted.throwIfAborted();
-  let end = (): void => {};
-  const ended = new Promise<void>((resolve) => (end = () => resolve()));
+  let resume = (): void => {};
+  const ended = new Promise<void>((resolve) => (resume = resolve));
+  const end = (): void => {
+    // Without a pause, virtual time would run on, and the route could expire before the caller sends the message.
+    control.clock.requestPause?.();
+    resume();
+  };
   if (!control.command(({ services }) => services.findRoute(destination, end))) return;
   aborted.addEventListener('abort', end);
   const endWait = control.clock.beginWait();

@@ -56,6 +56,8 @@ export interface NodeClock {
    * call when the wait ends.
    */
   beginWait(): () => void;
+  /** Stops virtual time at the current instant until waiting callers have resumed. Undefined in real time. */
+  requestPause?(): void;
 }
 
 /** The monitoring hook of the disk that stores a node's log. */

@@ -72,6 +72,7 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
       now: () => time.now,
       after: (ms, act) => time.at(time.now + ms, act),
       beginWait: () => time.keepRunning(),
+      requestPause: () => time.requestPause(),
     };
     const storage = host.logDisks?.of(index);
     this.storage = storage && new EmulatedStorageControl(storage, this.clock, this.closing, (act) => this.command(act));
