@@ -186,6 +186,13 @@ describe('network server commands', () => {
     ]);
   });
 
+  test('a private message is sent as soon as its route is found, and peers shows network time', async () => {
+    await outputOf('create', '--topology', 'line', '--nodes', '5');
+    await run('send', '--to', 'n5', 'psst', '--node', 'n1');
+    expect((await run('messages', '--node', 'n1')).stdout).toMatch(/ 00:00:00\.\d{3} .* psst\n$/);
+    expect((await run('peers', '--node', 'n1')).stdout).toMatch(/ configured +at 0\.\d s +peerster\n$/);
+  });
+
   test('peerster files shows how many chunks of a partial download have been stored', async () => {
     await outputOf('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
     const [, metahash = ''] = (

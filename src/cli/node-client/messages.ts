@@ -7,6 +7,7 @@ import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { escapeName } from '../../core/protocol/names.js';
+import { toNetworkTime } from '../../core/virtual-epoch.js';
 import {
   type MessageFilter,
   MessageKind,
@@ -301,14 +302,17 @@ function peerCells({ address, name, reachability, configured, lastHeardTime, dia
   ];
 }
 
+/** Formats a timestamp as an age. A virtual timestamp has no age in real time, so it is formatted as network time. */
 function formatAge(time: Peer['lastHeardTime']): string {
   if (time === undefined) return 'never';
+  const networkTime = toNetworkTime(fromTimestamp(time));
+  if (networkTime !== undefined) return `at ${(networkTime / 1_000).toFixed(1)} s`;
   const seconds = (Date.now() - fromTimestamp(time)) / 1_000;
   return `${Math.max(0, seconds).toFixed(1)} s ago`;
 }
 
 const NO_ROUTES_HINT =
-  'no routes yet; to learn a route to another node, publish a message on that node or start it with -rtimer=SECONDS';
+  'no routes yet; to learn a route to another node, send it a private message or publish a message on that node';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
 /** The `peerster routes` command. */

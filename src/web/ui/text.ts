@@ -3,6 +3,7 @@
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
 import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
+import { toNetworkTime, VIRTUAL_EPOCH_MS } from '../../core/virtual-epoch.js';
 
 /** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {
@@ -12,10 +13,6 @@ export function formatTime(ms: number): string {
   const minutes = Math.floor(tenths / 600);
   return `${minutes}:${((tenths % 600) / 10).toFixed(1).padStart(4, '0')} min`;
 }
-
-/** Timestamp at which virtual time starts. Timestamps before `VIRTUAL_TIME_END_MS` are assumed to be virtual. */
-const VIRTUAL_TIME_START_MS = Date.UTC(2000, 0, 1);
-const VIRTUAL_TIME_END_MS = Date.UTC(2015, 0, 1);
 
 const TIME_UNITS = [
   { name: 'day', ms: 86_400_000 },
@@ -49,11 +46,11 @@ export function formatAge(time: Timestamp, now = Date.now()): string {
 }
 
 function isVirtual(date: Date): boolean {
-  return date.getTime() < VIRTUAL_TIME_END_MS;
+  return toNetworkTime(date.getTime()) !== undefined;
 }
 
 function formatVirtual(date: Date): string {
-  return formatTime(date.getTime() - VIRTUAL_TIME_START_MS);
+  return formatTime(date.getTime() - VIRTUAL_EPOCH_MS);
 }
 
 /** Truncates a string to `maxLength` code points and appends an ellipsis if anything was removed. */

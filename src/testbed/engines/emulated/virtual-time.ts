@@ -5,6 +5,7 @@
 // and for the conditions that callers wait for.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { VIRTUAL_EPOCH_MS } from '../../../core/virtual-epoch.js';
 import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
 import type { Time } from '../time.js';
 import { TimeQueue } from '../time-queue.js';
@@ -41,10 +42,6 @@ const ACTIONS_PER_SLICE = 1_000;
  * millisecond can contain many events. For example, every node has an event at time 0.
  */
 const MAX_SLICE_MULTIPLE = 2;
-/**
- * Start time of every emulated network (2000-01-01), in Unix milliseconds. A fixed epoch makes timestamps reproducible.
- */
-const EPOCH_MS = 946_684_800_000;
 /** Maximum speed, in virtual milliseconds per real millisecond. */
 const MAX_SPEED = 1_000_000;
 /** Minimum sleep between slices when a speed is set, in milliseconds. */
@@ -100,7 +97,7 @@ export class VirtualTime implements Time {
   }
 
   toWall(at: number): number {
-    return EPOCH_MS + at;
+    return VIRTUAL_EPOCH_MS + at;
   }
 
   get speed(): number {

@@ -381,7 +381,7 @@ class Node:
         return [convert(models.Peer, peer) for page in responses for peer in page.peers]
 
     def routes(self) -> list[models.Route]:
-        """Returns the routing table. A destination appears after the node has received a packet that it originated."""
+        """Returns the routing table. The node learns routes from incoming packets and from route discovery."""
         responses = pages(self._rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata)
         return [convert(models.Route, route) for page in responses for route in page.routes]
 
