@@ -190,6 +190,7 @@ describe('network server commands', () => {
     await outputOf('create', '--topology', 'line', '--nodes', '5');
     await run('send', '--to', 'n5', 'psst', '--node', 'n1');
     expect((await run('messages', '--node', 'n1')).stdout).toMatch(/ 00:00:00\.\d{3} .* psst\n$/);
+    expect((await run('network', 'explain', 'private')).stdout).toContain('the message is in flight from n1 to n2');
     expect((await run('peers', '--node', 'n1')).stdout).toMatch(/ configured +at 0\.\d s +peerster\n$/);
   });
 

@@ -225,16 +225,19 @@ export class UnicastDiagnoser {
   }
 
   private findArrival(hops: readonly Hop[], destination: string): Hop | undefined {
-    const { now } = this.engine.time;
-    return hops.find(
-      ({ to, fate, arrivesAt }) => fate === 'received' && arrivesAt <= now && this.nameOf(to) === destination,
-    );
+    return hops.find((hop) => hop.fate === 'received' && !this.isOnLink(hop) && this.nameOf(hop.to) === destination);
+  }
+
+  /** Reports whether a packet is in transit. Even on a link without delay, it arrives only when the simulator runs. */
+  private isOnLink({ arrivesAt }: Hop): boolean {
+    const { now, isDue = false } = this.engine.time;
+    return now < arrivesAt || (now === arrivesAt && isDue);
   }
 
   /** Reports whether a packet is still on its link, or arrived too recently for the receiver to have reacted. */
-  private isProcessing({ arrivesAt }: Hop): boolean {
+  private isProcessing(hop: Hop): boolean {
     const { now, isVirtual } = this.engine.time;
-    return isVirtual ? now < arrivesAt : now < arrivesAt + PROCESSING_TIME_MS;
+    return isVirtual ? this.isOnLink(hop) : now < hop.arrivesAt + PROCESSING_TIME_MS;
   }
 
   private nameOf(node: number): string {

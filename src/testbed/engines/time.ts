@@ -3,6 +3,8 @@
  */
 export interface Time {
   readonly isVirtual: boolean;
+  /** Whether events at the current virtual time have yet to be processed. Undefined in real time. */
+  readonly isDue?: boolean;
   /** Current network time, in milliseconds. */
   readonly now: number;
   /** Converts a network time to milliseconds since the Unix epoch. Virtual time starts at a fixed date. */

@@ -92,6 +92,10 @@ export class VirtualTime implements Time {
     return this.simulation.now;
   }
 
+  get isDue(): boolean {
+    return this.simulation.isDue;
+  }
+
   get isInterrupted(): boolean {
     return this.simulation.isInterrupted || (this.hasDeferredActions && this.actionCount === 0);
   }
