@@ -171,18 +171,28 @@ export function ignoreStraySignals(): void {
  * aborts with a failed assertion if it cannot.
  */
 function closeDeadTerminals(): void {
-  for (const fd of [0, 1, 2])
-    if (fstatSync(fd).isCharacterDevice() && !process.getBuiltinModule('node:tty').isatty(fd)) closeSync(fd);
+  for (const fd of [0, 1, 2]) if (isDevice(fd) && !isTerminal(fd)) closeSync(fd);
+}
+
+/** Reports whether a file descriptor is open and refers to a character device. */
+function isDevice(fd: number): boolean {
+  try {
+    return fstatSync(fd).isCharacterDevice();
+  } catch {
+    return false;
+  }
+}
+
+/** Reports whether a file descriptor is a live terminal. node:tty is loaded on demand to keep startup fast. */
+function isTerminal(fd: number): boolean {
+  return process.getBuiltinModule('node:tty').isatty(fd);
 }
 
 let hasTerminal: boolean | undefined;
 
 /** Reports whether an output stream is a terminal. The result is cached because it changes when the terminal closes. */
 function writesToTerminal(): boolean {
-  // Check the file type first, so that the stream is not created for a pipe or a file.
-  hasTerminal ??=
-    (fstatSync(1).isCharacterDevice() && process.stdout.isTTY === true) ||
-    (fstatSync(2).isCharacterDevice() && process.stderr.isTTY === true);
+  hasTerminal ??= [1, 2].some((fd) => isDevice(fd) && isTerminal(fd));
   return hasTerminal;
 }
 

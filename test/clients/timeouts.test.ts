@@ -88,7 +88,7 @@ test('a call fails at the connect timeout if the server accepts the connection a
   await once(server, 'listening');
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
   const connection = connect(`127.0.0.1:${(server.address() as AddressInfo).port}`);
-  const onError = vi.fn();
+  const onError = vi.fn<(error: unknown) => void>();
   const call = connection.node.getNode({}).catch(onError);
   const [socket] = (await once(server, 'connection')) as [Socket];
   onTestFinished(() => {

@@ -51,7 +51,7 @@ describe('node client commands', () => {
     expect((await runCommand('messages', '--json', '--origin', 'bob', ...atBob)).lines).toEqual([]);
 
     expect((await runCommand('peers', ...at)).lines[1]).toMatch(
-      new RegExp(`^${bob.info.gossipAddress} +discovered +[\\d.]+ s ago +peerster$`),
+      new RegExp(`^${bob.info.gossipAddress} +bob +reachable +discovered +[\\d.]+ s ago +peerster$`),
     );
     expect((await runCommand('peers', 'add', '127.0.0.1:9', ...at)).lines).toEqual(['added 127.0.0.1:9']);
     const itself = await runCommand('peers', 'add', alice.info.gossipAddress, ...at);

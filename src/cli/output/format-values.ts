@@ -88,7 +88,10 @@ export class ProgressLine {
 
   show(text: string): void {
     this.shownAt = performance.now();
-    if (this.io.isInteractive) (this.io.progress ?? this.io.err).call(this.io, `\r\u001B[K${text}`);
+    if (!this.io.isInteractive) return;
+    const line = `\r\u001B[K${text}`;
+    if (this.io.progress === undefined) this.io.err(line);
+    else this.io.progress(line);
   }
 
   clear(): void {

@@ -189,7 +189,7 @@ export class MemoryAccount {
 
   /** An event loop that measures the heap whenever the network ends a slice of work by scheduling the next slice. */
   readonly loop: EventLoop = {
-    now: EVENT_LOOP.now,
+    now: () => EVENT_LOOP.now(),
     soon: (act) => EVENT_LOOP.soon(this.afterMeasuring(act)),
     afterPromises: (act) => EVENT_LOOP.afterPromises(this.afterMeasuring(act)),
     later: (ms, act) => EVENT_LOOP.later(ms, this.afterMeasuring(act)),

@@ -26,8 +26,8 @@ function createTracer() {
     () => 10,
   );
   /** Sends a message from a to d along `path`, which has one letter per node. */
-  const send = (path: string, { id = 0, isLost = false, dialect = 'course' as 'course' | 'reference' } = {}) => {
-    const nodes = [...path].map((name) => names.indexOf(name));
+  const send = (path: string, { id = 0, isLost = false, dialect = 'course' }: { id?: number; isLost?: boolean; dialect?: 'course' | 'reference' } = {}) => {
+    const nodes = path.split('').map((name) => names.indexOf(name));
     for (const [hop, to] of nodes.slice(1).entries()) {
       const bytes = encode(privateMessage('a', id, 'psst', 'd', 9 - hop), dialect);
       const delay = isLost && hop === nodes.length - 2 ? DROP : 10;
