@@ -280,10 +280,10 @@ export class SequenceGenerator {
       'a bad metahash': (at) => drain(at.node(name).downloadFile({ metahash: 'x', name: 'x' })),
       'a download without a source': (at) => drain(at.node(name).downloadFile({ metahash, name: 'x' })),
       'an unknown file': (at) => drain(at.node(name).readFile({ metahash })),
-      'an unknown node': (at) => at.node('nobody').getNode({}),
+      'an unknown node': (at) => at.node('absent').getNode({}),
       'an unknown fault': ({ api, network }) => api.healFaults({ network, ids: ['x'] }),
       'a name in use': ({ api, network }) => api.addNodes({ network, nodes: [{ name: 'n1' }] }),
-      'an unknown destination': (at) => at.node(name).sendMessage({ text: 'x', destination: 'nobody' }),
+      'an unknown destination': (at) => at.node(name).sendMessage({ text: 'x', destination: 'absent' }),
     };
     const [label, run] = this.pick(Object.entries(calls));
     return this.command(`${name}: ${label}`, run);

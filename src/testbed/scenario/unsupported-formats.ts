@@ -120,7 +120,7 @@ function checkColons(rows: readonly TextRow[]): void {
 
 /** Reports whether a field is one of the usual markers for a value that was not measured. */
 export function isMissingValue(text: string): boolean {
-  return /^(?:|-+|\?|\*|nan|n\/?a|null|none|-?inf(?:inity)?)$/i.test(text);
+  return /^(?:|-+|\?|\*|nan|n\/?a|null|none|-?inf|-?infinity)$/i.test(text);
 }
 
 /** Reports whether a field could be a value of a matrix, as opposed to a node name. */

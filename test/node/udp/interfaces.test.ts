@@ -1,14 +1,22 @@
 // @module-tag real-time
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { listLocalHosts } from '../../../src/api/tls/certificate-authority.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 
-vi.mock('node:os', async (original) => ({
-  ...(await original<object>()),
-  networkInterfaces: () => {
+// Test files share their modules, so `vi.mock` would miss the modules that an earlier file has loaded.
+beforeEach(() => {
+  vi.spyOn(os, 'networkInterfaces').mockImplementation(() => {
     throw new Error('uv_interface_addresses returned Unknown system error 97');
-  },
-}));
+  });
+  syncBuiltinESMExports();
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+});
 
 test('a node starts without the interface list and recommends -advertise', async () => {
   const lines: string[] = [];

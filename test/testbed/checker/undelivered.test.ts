@@ -26,7 +26,14 @@ function createTracer() {
     () => 10,
   );
   /** Sends a message from a to d along `path`, which has one letter per node. */
-  const send = (path: string, { id = 0, isLost = false, dialect = 'course' }: { id?: number; isLost?: boolean; dialect?: 'course' | 'reference' } = {}) => {
+  const send = (
+    path: string,
+    {
+      id = 0,
+      isLost = false,
+      dialect = 'course',
+    }: { id?: number; isLost?: boolean; dialect?: 'course' | 'reference' } = {},
+  ) => {
     const nodes = path.split('').map((name) => names.indexOf(name));
     for (const [hop, to] of nodes.slice(1).entries()) {
       const bytes = encode(privateMessage('a', id, 'psst', 'd', 9 - hop), dialect);

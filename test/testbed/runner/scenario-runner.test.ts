@@ -243,7 +243,10 @@ async function datagramsAmongB(file: string): Promise<string[]> {
   const lines: string[] = [];
   network.engine.observe({
     onPacket: (at, from, to, ...details) =>
-      void (names[from]?.startsWith('b') && lines.push(`${at} ${names[from]} ${names[to]} ${details.slice(0, 4).map(String).join(' ')}`)),
+      void (
+        names[from]?.startsWith('b') &&
+        lines.push(`${at} ${names[from]} ${names[to]} ${details.slice(0, 4).map(String).join(' ')}`)
+      ),
   });
   await network.run();
   await network.close();

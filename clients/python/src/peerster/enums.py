@@ -185,6 +185,8 @@ class EventKind(_StrEnum):
     """Another node publishes rumors under this node's name."""
     FORKED = "forked"
     """An origin signed two conflicting messages."""
+    ROUTE_REPAIR = "route_repair"
+    """The node started or ended the discovery of a route, or gave up on a private message."""
 
 
 class NetworkEventKind(_StrEnum):

@@ -170,7 +170,9 @@ describe('UdpProxy', () => {
   test('an observer receives the kind, size, delay and rumor count of each sent datagram', async () => {
     const seen: unknown[] = [];
     const rules = new LinkRules(() => 3);
-    const { proxy, a, b, c } = await openProxy(rules, (_at, ...details) => seen.push(details));
+    const { proxy, a, b, c } = await openProxy(rules, (_at, from, to, kind, bytes, delay, rumors) =>
+      seen.push([from, to, kind, bytes, delay, rumors]),
+    );
     const packets = [rumor('a', 1, 'text'), simple('a', '127.0.0.1:1', 'text'), status([]), status([], ALL_ORIGINS, 1)];
     const datagrams = [
       ...packets.map((packet) => encode(packet, 'course')),
