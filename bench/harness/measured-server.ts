@@ -19,6 +19,8 @@ export interface Calls {
   readonly http?: boolean;
   /** Number of nodes that must store each message before the call returns. */
   readonly minReplicas?: number;
+  /** Number of messages per call. If set, the client calls BatchSendMessages. */
+  readonly batchSize?: number;
 }
 
 /** Running totals for one server under one load. `drainMilliseconds` is a maximum rather than a sum. */

@@ -1,4 +1,5 @@
 import type { Measurement } from '../harness/measurement.js';
+import { batch } from './batch.js';
 import { emulated } from './emulated.js';
 import { files } from './files.js';
 import { gossip } from './gossip.js';
@@ -24,6 +25,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   latency,
   inSync,
   send,
+  batch,
   persistence,
   web,
   tls,

@@ -25,7 +25,7 @@ handleRequests({
   },
 
   /** Keeps `inFlight` SendMessage calls in progress for `ms` milliseconds. */
-  async send({ name, inFlight, ms, http = false, minReplicas = 0 }: Calls & { readonly name: string }) {
+  async send({ name, inFlight, ms, http = false, minReplicas = 0, batchSize }: Calls & { readonly name: string }) {
     const client = clientOf(name);
     const send = http
       ? (text: string) => sendByHttp(addresses.get(name) as string, text)
@@ -34,7 +34,9 @@ handleRequests({
     let calls = 0;
     const sendLoop = async (): Promise<void> => {
       while (performance.now() - start < ms) {
-        await send(createPayload(calls++));
+        const text = createPayload(calls++);
+        if (batchSize === undefined) await send(text);
+        else await client.batchSendMessages({ texts: new Array<string>(batchSize).fill(text), minReplicas });
       }
     };
     await Promise.all(Array.from({ length: inFlight }, sendLoop));

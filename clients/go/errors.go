@@ -146,7 +146,7 @@ func retryAdvice(method string) string {
 	}
 	advice := "it is safe to retry"
 	switch method {
-	case "SendMessage":
+	case "SendMessage", "BatchSendMessages":
 		advice = "a retry publishes a duplicate unless both calls have the same request ID"
 	case "CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil":
 		advice = "check whether it did before retrying, because a retry repeats the operation"

@@ -207,6 +207,23 @@ func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) 
 	return sent, wrap(err)
 }
 
+// SendBatch publishes 1 to 1,000 rumors in one call, in order and with consecutive IDs. The node accepts either all of
+// them or none. The texts must fit in 4 MiB in total. To wait for the whole batch at another node, wait for the rumor
+// with the response's LastId.
+//
+// SendBatch fails with reason INVALID_REQUEST if the batch is empty or too long. It fails with reason INVALID_TEXT or
+// TEXT_TOO_LONG if a text is invalid, and Metadata["index"] is then the index of that text.
+func (n *Node) SendBatch(ctx context.Context, texts []string) (*pb.BatchSendMessagesResponse, error) {
+	return n.BatchSendMessages(ctx, &pb.BatchSendMessagesRequest{Texts: texts})
+}
+
+// BatchSendMessages is the general form of [Node.SendBatch]. RequestId and MinReplicas work as in [Node.SendMessage]
+// and apply to the batch as a whole.
+func (n *Node) BatchSendMessages(ctx context.Context, request *pb.BatchSendMessagesRequest) (*pb.BatchSendMessagesResponse, error) {
+	sent, err := n.RPC.BatchSendMessages(n.OutgoingContext(ctx), request)
+	return sent, wrap(err)
+}
+
 // pageSize is the largest page size that ListMessages accepts.
 const pageSize = 1_000
 

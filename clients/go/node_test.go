@@ -27,6 +27,19 @@ func TestStartNodeDefaultsToTreeStrategy(t *testing.T) {
 	peerstertest.StartNode(t, "alice", "-strategy=mongering", "-set=coin=0.3")
 }
 
+func TestSendBatchPublishesAllMessagesOrNone(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	node := peerstertest.StartNode(t, "alice")
+	if _, err := node.SendBatch(ctx, []string{"valid", ""}); err == nil || !strings.Contains(err.Error(), "texts[1]") {
+		t.Fatalf("got %v, want an error that names texts[1]", err)
+	}
+	sent := must(node.SendBatch(ctx, []string{"one", "two", "three"}))(t)
+	if sent.GetFirstId() != 1 || sent.GetLastId() != 3 {
+		t.Fatalf("got %v, want the IDs 1 to 3", sent)
+	}
+}
+
 func TestMessagesReadsAllPages(t *testing.T) {
 	t.Parallel()
 	ctx, node := testContext(t), createNode(t)

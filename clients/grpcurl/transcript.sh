@@ -225,6 +225,7 @@ step_22_errors() {
   assert_matches 22 "$(node n9 GetNode)" 'Code: NotFound' '"reason":"UNKNOWN_NODE"'
   long=$(head -c 8193 /dev/zero | tr '\0' x)
   assert_matches 22 "$(node n1 SendMessage '{"text": "'"$long"'"}')" 'Code: InvalidArgument' '"reason":"TEXT_TOO_LONG"' '"limit":"8192"'
+  assert_matches 22 "$(node n1 BatchSendMessages '{"texts": ["valid", ""]}')" '"reason":"INVALID_TEXT"' '"index":"1"'
 }
 
 step_23_report() { assert_matches 23 "$(network GetReport)" "\"seed\":\"7\",\"engine\":\"$ENGINE\"" '"upNodeCount":5,"rumorCount":"6"'; }

@@ -83,6 +83,52 @@ describe('reading from standard input', () => {
   });
 });
 
+describe('peerster send --lines', () => {
+  /** Creates a network and publishes `stdin` at its first node. */
+  async function sendLines(network: string, stdin: AsyncIterable<Uint8Array>, ...flags: string[]) {
+    await run(['network', 'create', '-', '--network', network], Buffer.from(PAIR));
+    const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_NODE: 'n1' }, stdin);
+    const status = await main(['send', '--lines', '-', '--network', network, ...flags], io);
+    return { status, stdout: io.stdout, stderr: io.stderr };
+  }
+
+  async function textsIn(network: string): Promise<string[]> {
+    const { stdout } = await run(['messages', '--json', '--network', network]);
+    return stdout.split('\n').flatMap((line) => (line === '' ? [] : [(JSON.parse(line) as { text: string }).text]));
+  }
+
+  test('publishes each complete line before more input arrives', async () => {
+    const bytes = Buffer.from('one\r\n\ngrüezi\nlast');
+    async function* slowPipe() {
+      yield bytes.subarray(0, 9); // The chunk ends within the ü.
+      expect(await textsIn('slow')).toEqual(['one']);
+      yield bytes.subarray(9);
+    }
+    expect(await sendLines('slow', slowPipe())).toEqual({
+      status: 0,
+      stdout: 'published 3 lines from n1, up to rumor 3\n',
+      stderr: '',
+    });
+    expect(await textsIn('slow')).toEqual(['one', 'grüezi', 'last']);
+  });
+
+  test('splits input that exceeds the batch limit', async () => {
+    const { stdout } = await sendLines('many', inputChunks(Buffer.from('x\n'.repeat(1_001))), '--json');
+    expect(stdout.match(/"lastId":\d+/g)).toEqual(['"lastId":1000', '"lastId":1001']);
+  });
+
+  test('stops at an endless line and reports how many lines were published', async () => {
+    async function* endless() {
+      yield Buffer.from('one\n\ntwo\n');
+      for (;;) yield Buffer.alloc(1_000, 'x');
+    }
+    const { status, stderr } = await sendLines('endless', endless());
+    expect(status).toBe(1);
+    expect(stderr).toMatch(/line 4 is too long[^]*Published 2 lines. To continue, send the input from line 4/);
+    expect(await textsIn('endless')).toEqual(['one', 'two']);
+  });
+});
+
 test('peerster share rejects empty standard input', async () => {
   await run(['network', 'create', '-', '--network', 'files'], Buffer.from(PAIR));
   expect(await run(['share', '-', '--as', 'film', '--network', 'files'])).toEqual({

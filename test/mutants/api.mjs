@@ -8,11 +8,11 @@
 export const API = [
   [
     'reused-id-is-treated-as-duplicate',
-    'node-service.ts',
+    'methods/send.ts',
     '({ areIdsFinal }) => areIdsFinal',
     '({ isSettled }) => isSettled',
   ],
-  ['send-returns-before-sync', 'node-service.ts', 'if (storage === undefined) return response;', 'return response;'],
+  ['send-returns-before-sync', 'methods/send.ts', 'if (storage === undefined) return response;', 'return response;'],
   [
     'idempotency-cache-keeps-failures',
     'server/idempotency-cache.ts',

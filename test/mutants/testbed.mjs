@@ -239,8 +239,8 @@ export const TESTBED = [
   [
     'retried-request-is-replayed-twice',
     'server/hosted-network.ts',
-    'return service.sendMessage(request, call)',
-    "history.add({ $case: 'publish', value: { node, text: request.text } });\n    return service.sendMessage(request, call)",
+    'return service[name](request as never, call);',
+    "history.add({ $case: 'publish', value: { node, text: request.text } });\n      return service[name](request as never, call);",
   ],
   [
     'counter-decreases-after-warm-up',

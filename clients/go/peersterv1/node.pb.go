@@ -25,7 +25,8 @@
 // - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
 //
 // A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
-// PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
+// PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
+// `request_id`.
 //
 // In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
 
@@ -1463,6 +1464,155 @@ func (x *SendMessageResponse) GetResumeToken() string {
 	return ""
 }
 
+// Request message for NodeService.BatchSendMessages.
+type BatchSendMessagesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB.
+	Texts []string `protobuf:"bytes,1,rep,name=texts,proto3" json:"texts,omitempty"`
+	// Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
+	// texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
+	// node keeps for this method and SendMessage together.
+	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
+	// and its direct peers. If 0 or 1, the call does not wait for peers.
+	MinReplicas uint32 `protobuf:"varint,3,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
+	// Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+	Timeout       *durationpb.Duration `protobuf:"bytes,4,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchSendMessagesRequest) Reset() {
+	*x = BatchSendMessagesRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchSendMessagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchSendMessagesRequest) ProtoMessage() {}
+
+func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
+func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *BatchSendMessagesRequest) GetTexts() []string {
+	if x != nil {
+		return x.Texts
+	}
+	return nil
+}
+
+func (x *BatchSendMessagesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *BatchSendMessagesRequest) GetMinReplicas() uint32 {
+	if x != nil {
+		return x.MinReplicas
+	}
+	return 0
+}
+
+func (x *BatchSendMessagesRequest) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
+// Response message for NodeService.BatchSendMessages.
+type BatchSendMessagesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node that published the messages.
+	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	// The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode.
+	FirstId uint32 `protobuf:"varint,2,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
+	// The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode.
+	LastId uint32 `protobuf:"varint,3,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
+	// An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages.
+	ResumeToken   string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchSendMessagesResponse) Reset() {
+	*x = BatchSendMessagesResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchSendMessagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchSendMessagesResponse) ProtoMessage() {}
+
+func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
+func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *BatchSendMessagesResponse) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *BatchSendMessagesResponse) GetFirstId() uint32 {
+	if x != nil {
+		return x.FirstId
+	}
+	return 0
+}
+
+func (x *BatchSendMessagesResponse) GetLastId() uint32 {
+	if x != nil {
+		return x.LastId
+	}
+	return 0
+}
+
+func (x *BatchSendMessagesResponse) GetResumeToken() string {
+	if x != nil {
+		return x.ResumeToken
+	}
+	return ""
+}
+
 // Criteria for selecting messages. A message must match every field that is set.
 type MessageFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1479,7 +1629,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1491,7 +1641,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1504,7 +1654,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MessageFilter) GetOrigin() string {
@@ -1551,7 +1701,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1563,7 +1713,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1576,7 +1726,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListMessagesRequest) GetPageSize() int32 {
@@ -1634,7 +1784,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1646,7 +1796,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1659,7 +1809,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
@@ -1713,7 +1863,7 @@ type WatchRumorsRequest struct {
 
 func (x *WatchRumorsRequest) Reset() {
 	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1875,7 @@ func (x *WatchRumorsRequest) String() string {
 func (*WatchRumorsRequest) ProtoMessage() {}
 
 func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,7 +1888,7 @@ func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
 func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchRumorsRequest) GetResumeToken() string {
@@ -1795,7 +1945,7 @@ type WatchRumorsResponse struct {
 
 func (x *WatchRumorsResponse) Reset() {
 	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1957,7 @@ func (x *WatchRumorsResponse) String() string {
 func (*WatchRumorsResponse) ProtoMessage() {}
 
 func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1970,7 @@ func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
 func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
@@ -1905,7 +2055,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2067,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2080,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Subscribed) GetLogReset() bool {
@@ -1959,7 +2109,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1971,7 +2121,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1984,7 +2134,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -2003,7 +2153,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2015,7 +2165,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2028,7 +2178,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 // Request message for NodeService.AddPeer.
@@ -2042,7 +2192,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2204,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2217,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -2088,7 +2238,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2250,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2263,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -2134,7 +2284,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2296,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2309,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -2178,7 +2328,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2190,7 +2340,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2203,7 +2353,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 // Request message for NodeService.ListPeers.
@@ -2220,7 +2370,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2382,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2395,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -2275,7 +2425,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2287,7 +2437,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2300,7 +2450,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -2339,7 +2489,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2501,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2514,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Peer) GetAddress() string {
@@ -2428,7 +2578,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2590,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2603,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -2494,7 +2644,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2656,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2669,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -2593,7 +2743,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2605,7 +2755,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2618,7 +2768,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -2647,7 +2797,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2659,7 +2809,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2672,7 +2822,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -2724,7 +2874,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2886,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2899,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -2777,7 +2927,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2789,7 +2939,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2802,7 +2952,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -2821,7 +2971,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2983,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +2996,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -2863,7 +3013,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2875,7 +3025,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2888,7 +3038,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -2918,7 +3068,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3080,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3093,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -2969,7 +3119,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3131,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3144,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -3006,7 +3156,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3018,7 +3168,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3031,7 +3181,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 // An entry in a node's routing table.
@@ -3050,7 +3200,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3062,7 +3212,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3075,7 +3225,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Route) GetDestination() string {
@@ -3117,7 +3267,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3129,7 +3279,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3142,7 +3292,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -3217,7 +3367,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3229,7 +3379,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3242,7 +3392,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -3272,7 +3422,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3284,7 +3434,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3297,7 +3447,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NodeFile) GetName() string {
@@ -3349,7 +3499,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3511,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3524,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -3404,7 +3554,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3566,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3579,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -3462,7 +3612,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3474,7 +3624,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3487,7 +3637,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -3528,7 +3678,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3540,7 +3690,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3553,7 +3703,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -3626,7 +3776,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3638,7 +3788,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3651,7 +3801,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -3680,7 +3830,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3692,7 +3842,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3705,7 +3855,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -3758,7 +3908,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +3920,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +3933,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -3818,7 +3968,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +3980,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +3993,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -3864,7 +4014,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3876,7 +4026,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3889,7 +4039,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -3910,7 +4060,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3922,7 +4072,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3935,7 +4085,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -3954,7 +4104,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3966,7 +4116,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3979,7 +4129,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -3991,7 +4141,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4003,7 +4153,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4016,7 +4166,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -4030,7 +4180,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4042,7 +4192,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4055,7 +4205,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4079,7 +4229,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4241,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4254,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -4132,7 +4282,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4294,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4307,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4178,7 +4328,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4190,7 +4340,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4203,7 +4353,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -4230,7 +4380,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4392,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4405,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -4365,7 +4515,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4377,7 +4527,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4390,7 +4540,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -4535,7 +4685,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4547,7 +4697,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4560,7 +4710,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 // Response message for NodeService.Shutdown.
@@ -4572,7 +4722,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4584,7 +4734,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4597,7 +4747,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -4683,7 +4833,18 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12!\n" +
-	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\"y\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\"\xa7\x01\n" +
+	"\x18BatchSendMessagesRequest\x12\x14\n" +
+	"\x05texts\x18\x01 \x03(\tR\x05texts\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\x12!\n" +
+	"\fmin_replicas\x18\x03 \x01(\rR\vminReplicas\x123\n" +
+	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x8a\x01\n" +
+	"\x19BatchSendMessagesResponse\x12\x16\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x19\n" +
+	"\bfirst_id\x18\x02 \x01(\rR\afirstId\x12\x17\n" +
+	"\alast_id\x18\x03 \x01(\rR\x06lastId\x12!\n" +
+	"\fresume_token\x18\x04 \x01(\tR\vresumeToken\"y\n" +
 	"\rMessageFilter\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
@@ -4924,10 +5085,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x17EVENT_KIND_SEARCH_ENDED\x10\x14\x12\x1c\n" +
 	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
 	"\x11EVENT_KIND_FORKED\x10\x16\x12\x1b\n" +
-	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x172\xe6\f\n" +
+	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x172\xca\r\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
-	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12S\n" +
+	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
+	"\x11BatchSendMessages\x12%.peerster.v1.BatchSendMessagesRequest\x1a&.peerster.v1.BatchSendMessagesResponse\x12S\n" +
 	"\fListMessages\x12 .peerster.v1.ListMessagesRequest\x1a!.peerster.v1.ListMessagesResponse\x12R\n" +
 	"\vWatchRumors\x12\x1f.peerster.v1.WatchRumorsRequest\x1a .peerster.v1.WatchRumorsResponse0\x01\x12D\n" +
 	"\aAddPeer\x12\x1b.peerster.v1.AddPeerRequest\x1a\x1c.peerster.v1.AddPeerResponse\x12M\n" +
@@ -4963,176 +5125,181 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_peerster_v1_node_proto_goTypes = []any{
-	(MessageKind)(0),                 // 0: peerster.v1.MessageKind
-	(SyncMode)(0),                    // 1: peerster.v1.SyncMode
-	(PeerDialect)(0),                 // 2: peerster.v1.PeerDialect
-	(PeerReachability)(0),            // 3: peerster.v1.PeerReachability
-	(SearchEndReason)(0),             // 4: peerster.v1.SearchEndReason
-	(EventKind)(0),                   // 5: peerster.v1.EventKind
-	(*NodeMessage)(nil),              // 6: peerster.v1.NodeMessage
-	(*VersionVectorEntry)(nil),       // 7: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),              // 8: peerster.v1.PacketCount
-	(*DropCount)(nil),                // 9: peerster.v1.DropCount
-	(*Counters)(nil),                 // 10: peerster.v1.Counters
-	(*Setting)(nil),                  // 11: peerster.v1.Setting
-	(*GetNodeRequest)(nil),           // 12: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),          // 13: peerster.v1.GetNodeResponse
-	(*Node)(nil),                     // 14: peerster.v1.Node
-	(*Signing)(nil),                  // 15: peerster.v1.Signing
-	(*NodeStorage)(nil),              // 16: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),       // 17: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),      // 18: peerster.v1.SendMessageResponse
-	(*MessageFilter)(nil),            // 19: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),      // 20: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),     // 21: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),       // 22: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),      // 23: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),               // 24: peerster.v1.Subscribed
-	(*MessageBatch)(nil),             // 25: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),            // 26: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),           // 27: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),          // 28: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),        // 29: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),       // 30: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),         // 31: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),        // 32: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                     // 33: peerster.v1.Peer
-	(*SearchFilesRequest)(nil),       // 34: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),      // 35: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),            // 36: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),              // 37: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),              // 38: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),      // 39: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),     // 40: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),        // 41: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),       // 42: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),     // 43: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),    // 44: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                    // 45: peerster.v1.Route
-	(*ShareFileRequest)(nil),         // 46: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),        // 47: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                 // 48: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),         // 49: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),        // 50: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),      // 51: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),     // 52: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),          // 53: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),         // 54: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),           // 55: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),          // 56: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),         // 57: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),    // 58: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),   // 59: peerster.v1.CancelDownloadResponse
-	(*GetVersionVectorRequest)(nil),  // 60: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil), // 61: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),       // 62: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),      // 63: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),       // 64: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),      // 65: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),               // 66: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),          // 67: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),         // 68: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),    // 69: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 70: google.protobuf.Duration
+	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
+	(SyncMode)(0),                     // 1: peerster.v1.SyncMode
+	(PeerDialect)(0),                  // 2: peerster.v1.PeerDialect
+	(PeerReachability)(0),             // 3: peerster.v1.PeerReachability
+	(SearchEndReason)(0),              // 4: peerster.v1.SearchEndReason
+	(EventKind)(0),                    // 5: peerster.v1.EventKind
+	(*NodeMessage)(nil),               // 6: peerster.v1.NodeMessage
+	(*VersionVectorEntry)(nil),        // 7: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),               // 8: peerster.v1.PacketCount
+	(*DropCount)(nil),                 // 9: peerster.v1.DropCount
+	(*Counters)(nil),                  // 10: peerster.v1.Counters
+	(*Setting)(nil),                   // 11: peerster.v1.Setting
+	(*GetNodeRequest)(nil),            // 12: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),           // 13: peerster.v1.GetNodeResponse
+	(*Node)(nil),                      // 14: peerster.v1.Node
+	(*Signing)(nil),                   // 15: peerster.v1.Signing
+	(*NodeStorage)(nil),               // 16: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),        // 17: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),       // 18: peerster.v1.SendMessageResponse
+	(*BatchSendMessagesRequest)(nil),  // 19: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil), // 20: peerster.v1.BatchSendMessagesResponse
+	(*MessageFilter)(nil),             // 21: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),       // 22: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 23: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),        // 24: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),       // 25: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),                // 26: peerster.v1.Subscribed
+	(*MessageBatch)(nil),              // 27: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),             // 28: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 29: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 30: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 31: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 32: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 33: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 34: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 35: peerster.v1.Peer
+	(*SearchFilesRequest)(nil),        // 36: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 37: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 38: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 39: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 40: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 41: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 42: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 43: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 44: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 45: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 46: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 47: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 48: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 49: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 50: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 51: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 52: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 53: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 54: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 55: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 56: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 57: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 58: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 59: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 60: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 61: peerster.v1.CancelDownloadResponse
+	(*GetVersionVectorRequest)(nil),   // 62: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 63: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 64: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 65: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 66: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 67: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 68: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 69: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 70: peerster.v1.ShutdownResponse
+	(*timestamppb.Timestamp)(nil),     // 71: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 72: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	0,  // 0: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
-	69, // 1: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	71, // 1: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	8,  // 2: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	9,  // 3: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	14, // 4: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	11, // 5: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	69, // 6: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	71, // 6: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	10, // 7: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	16, // 8: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	15, // 9: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
 	1,  // 10: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	70, // 11: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 12: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	19, // 13: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	70, // 14: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	6,  // 15: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	19, // 16: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	70, // 17: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	24, // 18: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	25, // 19: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	26, // 20: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	6,  // 21: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	33, // 22: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	33, // 23: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	69, // 24: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	2,  // 25: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	3,  // 26: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	36, // 27: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	37, // 28: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	38, // 29: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	4,  // 30: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	45, // 31: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	48, // 32: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	48, // 33: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	53, // 34: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	54, // 35: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	48, // 36: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	55, // 37: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	7,  // 38: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	7,  // 39: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	70, // 40: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	7,  // 41: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	5,  // 42: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	24, // 43: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	66, // 44: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	5,  // 45: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	69, // 46: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	7,  // 47: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	37, // 48: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	4,  // 49: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	12, // 50: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	17, // 51: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	20, // 52: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	22, // 53: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	27, // 54: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	29, // 55: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	31, // 56: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	34, // 57: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	39, // 58: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	41, // 59: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	43, // 60: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	46, // 61: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	49, // 62: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	51, // 63: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	56, // 64: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	58, // 65: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	60, // 66: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	62, // 67: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	64, // 68: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	67, // 69: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	13, // 70: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	18, // 71: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	21, // 72: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	23, // 73: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	28, // 74: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	30, // 75: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	32, // 76: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	35, // 77: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	40, // 78: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	42, // 79: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	44, // 80: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	47, // 81: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	50, // 82: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	52, // 83: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	57, // 84: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	59, // 85: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	61, // 86: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	63, // 87: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	65, // 88: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	68, // 89: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	70, // [70:90] is the sub-list for method output_type
-	50, // [50:70] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	72, // 11: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	72, // 12: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 13: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	21, // 14: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	72, // 15: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	6,  // 16: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	21, // 17: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	72, // 18: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	26, // 19: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	27, // 20: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	28, // 21: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	6,  // 22: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	35, // 23: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	35, // 24: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	71, // 25: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	2,  // 26: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	3,  // 27: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	38, // 28: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	39, // 29: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	40, // 30: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	4,  // 31: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	47, // 32: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	50, // 33: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	50, // 34: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	55, // 35: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	56, // 36: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	50, // 37: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	57, // 38: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	7,  // 39: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	7,  // 40: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	72, // 41: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	7,  // 42: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	5,  // 43: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	26, // 44: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	68, // 45: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	5,  // 46: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	71, // 47: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	7,  // 48: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	39, // 49: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	4,  // 50: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	12, // 51: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	17, // 52: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	19, // 53: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	22, // 54: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	24, // 55: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	29, // 56: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	31, // 57: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	33, // 58: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	36, // 59: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	41, // 60: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	43, // 61: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	45, // 62: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	48, // 63: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	51, // 64: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	53, // 65: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	58, // 66: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	60, // 67: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	62, // 68: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	64, // 69: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	66, // 70: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	69, // 71: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	13, // 72: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	18, // 73: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	20, // 74: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	23, // 75: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	25, // 76: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	30, // 77: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	32, // 78: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	34, // 79: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	37, // 80: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	42, // 81: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	44, // 82: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	46, // 83: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	49, // 84: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	52, // 85: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	54, // 86: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	59, // 87: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	61, // 88: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	63, // 89: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	65, // 90: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	67, // 91: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	70, // 92: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	72, // [72:93] is the sub-list for method output_type
+	51, // [51:72] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -5143,27 +5310,27 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[0].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[4].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[17].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[19].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[29].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[31].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[40].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[42].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[46].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[48].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[59].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[61].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
@@ -5174,7 +5341,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   63,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,7 +25,8 @@
 // - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
 //
 // A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
-// PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
+// PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
+// `request_id`.
 //
 // In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
 
@@ -50,26 +51,27 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	NodeService_GetNode_FullMethodName          = "/peerster.v1.NodeService/GetNode"
-	NodeService_SendMessage_FullMethodName      = "/peerster.v1.NodeService/SendMessage"
-	NodeService_ListMessages_FullMethodName     = "/peerster.v1.NodeService/ListMessages"
-	NodeService_WatchRumors_FullMethodName      = "/peerster.v1.NodeService/WatchRumors"
-	NodeService_AddPeer_FullMethodName          = "/peerster.v1.NodeService/AddPeer"
-	NodeService_RemovePeer_FullMethodName       = "/peerster.v1.NodeService/RemovePeer"
-	NodeService_ListPeers_FullMethodName        = "/peerster.v1.NodeService/ListPeers"
-	NodeService_SearchFiles_FullMethodName      = "/peerster.v1.NodeService/SearchFiles"
-	NodeService_CancelSearch_FullMethodName     = "/peerster.v1.NodeService/CancelSearch"
-	NodeService_ListRoutes_FullMethodName       = "/peerster.v1.NodeService/ListRoutes"
-	NodeService_AnnounceRoute_FullMethodName    = "/peerster.v1.NodeService/AnnounceRoute"
-	NodeService_ShareFile_FullMethodName        = "/peerster.v1.NodeService/ShareFile"
-	NodeService_ListFiles_FullMethodName        = "/peerster.v1.NodeService/ListFiles"
-	NodeService_DownloadFile_FullMethodName     = "/peerster.v1.NodeService/DownloadFile"
-	NodeService_ReadFile_FullMethodName         = "/peerster.v1.NodeService/ReadFile"
-	NodeService_CancelDownload_FullMethodName   = "/peerster.v1.NodeService/CancelDownload"
-	NodeService_GetVersionVector_FullMethodName = "/peerster.v1.NodeService/GetVersionVector"
-	NodeService_AwaitRumors_FullMethodName      = "/peerster.v1.NodeService/AwaitRumors"
-	NodeService_WatchEvents_FullMethodName      = "/peerster.v1.NodeService/WatchEvents"
-	NodeService_Shutdown_FullMethodName         = "/peerster.v1.NodeService/Shutdown"
+	NodeService_GetNode_FullMethodName           = "/peerster.v1.NodeService/GetNode"
+	NodeService_SendMessage_FullMethodName       = "/peerster.v1.NodeService/SendMessage"
+	NodeService_BatchSendMessages_FullMethodName = "/peerster.v1.NodeService/BatchSendMessages"
+	NodeService_ListMessages_FullMethodName      = "/peerster.v1.NodeService/ListMessages"
+	NodeService_WatchRumors_FullMethodName       = "/peerster.v1.NodeService/WatchRumors"
+	NodeService_AddPeer_FullMethodName           = "/peerster.v1.NodeService/AddPeer"
+	NodeService_RemovePeer_FullMethodName        = "/peerster.v1.NodeService/RemovePeer"
+	NodeService_ListPeers_FullMethodName         = "/peerster.v1.NodeService/ListPeers"
+	NodeService_SearchFiles_FullMethodName       = "/peerster.v1.NodeService/SearchFiles"
+	NodeService_CancelSearch_FullMethodName      = "/peerster.v1.NodeService/CancelSearch"
+	NodeService_ListRoutes_FullMethodName        = "/peerster.v1.NodeService/ListRoutes"
+	NodeService_AnnounceRoute_FullMethodName     = "/peerster.v1.NodeService/AnnounceRoute"
+	NodeService_ShareFile_FullMethodName         = "/peerster.v1.NodeService/ShareFile"
+	NodeService_ListFiles_FullMethodName         = "/peerster.v1.NodeService/ListFiles"
+	NodeService_DownloadFile_FullMethodName      = "/peerster.v1.NodeService/DownloadFile"
+	NodeService_ReadFile_FullMethodName          = "/peerster.v1.NodeService/ReadFile"
+	NodeService_CancelDownload_FullMethodName    = "/peerster.v1.NodeService/CancelDownload"
+	NodeService_GetVersionVector_FullMethodName  = "/peerster.v1.NodeService/GetVersionVector"
+	NodeService_AwaitRumors_FullMethodName       = "/peerster.v1.NodeService/AwaitRumors"
+	NodeService_WatchEvents_FullMethodName       = "/peerster.v1.NodeService/WatchEvents"
+	NodeService_Shutdown_FullMethodName          = "/peerster.v1.NodeService/Shutdown"
 )
 
 // NodeServiceClient is the client API for NodeService service.
@@ -106,6 +108,31 @@ type NodeServiceClient interface {
 	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
 	//     `replicaCount`, `id`.
 	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
+	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+	// than SendMessage. To send a private message, use SendMessage.
+	//
+	// The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+	// does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+	// peers can lose part of a large batch.
+	//
+	// Errors:
+	//
+	//   - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+	//     long, or `min_replicas` is greater than 1 in simple mode.
+	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+	//     that would have no ID.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+	//     `replicaCount`, and `id`, the ID of the last message.
+	//   - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+	//     writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+	//     new request ID.
+	//   - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+	BatchSendMessages(ctx context.Context, in *BatchSendMessagesRequest, opts ...grpc.CallOption) (*BatchSendMessagesResponse, error)
 	// Lists the messages in the node's log, oldest first by default.
 	//
 	// Errors:
@@ -289,6 +316,16 @@ func (c *nodeServiceClient) SendMessage(ctx context.Context, in *SendMessageRequ
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SendMessageResponse)
 	err := c.cc.Invoke(ctx, NodeService_SendMessage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) BatchSendMessages(ctx context.Context, in *BatchSendMessagesRequest, opts ...grpc.CallOption) (*BatchSendMessagesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BatchSendMessagesResponse)
+	err := c.cc.Invoke(ctx, NodeService_BatchSendMessages_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -557,6 +594,31 @@ type NodeServiceServer interface {
 	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
 	//     `replicaCount`, `id`.
 	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
+	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+	// than SendMessage. To send a private message, use SendMessage.
+	//
+	// The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+	// does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+	// peers can lose part of a large batch.
+	//
+	// Errors:
+	//
+	//   - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+	//     long, or `min_replicas` is greater than 1 in simple mode.
+	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+	//     that would have no ID.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+	//     `replicaCount`, and `id`, the ID of the last message.
+	//   - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+	//     writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+	//     new request ID.
+	//   - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+	BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error)
 	// Lists the messages in the node's log, oldest first by default.
 	//
 	// Errors:
@@ -732,6 +794,9 @@ func (UnimplementedNodeServiceServer) GetNode(context.Context, *GetNodeRequest) 
 func (UnimplementedNodeServiceServer) SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SendMessage not implemented")
 }
+func (UnimplementedNodeServiceServer) BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method BatchSendMessages not implemented")
+}
 func (UnimplementedNodeServiceServer) ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListMessages not implemented")
 }
@@ -839,6 +904,24 @@ func _NodeService_SendMessage_Handler(srv interface{}, ctx context.Context, dec 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(NodeServiceServer).SendMessage(ctx, req.(*SendMessageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_BatchSendMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BatchSendMessagesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).BatchSendMessages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_BatchSendMessages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).BatchSendMessages(ctx, req.(*BatchSendMessagesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1135,6 +1218,10 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SendMessage",
 			Handler:    _NodeService_SendMessage_Handler,
+		},
+		{
+			MethodName: "BatchSendMessages",
+			Handler:    _NodeService_BatchSendMessages_Handler,
 		},
 		{
 			MethodName: "ListMessages",

@@ -25,6 +25,7 @@ PROTO_NAMES = {
     "NodeInfo": "Node",
     "NodeStatus": "NetworkNode",
     "Report": "NetworkReport",
+    "SentBatch": "BatchSendMessagesResponse",
     "SentMessage": "SendMessageResponse",
     "Storage": "NodeStorage",
 }

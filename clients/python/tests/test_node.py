@@ -21,6 +21,17 @@ def test_start_accepts_nodes_and_addresses_as_peers(alice: Node, peerster_node: 
         assert [each.address for each in peerster_node(peers=peers).peers()] == addresses
 
 
+def test_send_batch_publishes_all_messages_or_none(alice: Node) -> None:
+    with pytest.raises(PeersterError) as raised:
+        alice.send_batch(["valid", ""])
+    assert (raised.value.reason, raised.value.metadata["index"]) == ("INVALID_TEXT", "1")
+    with pytest.raises(TypeError):
+        alice.send_batch("text")
+    sent = alice.send_batch(f"message {number}" for number in range(3))
+    assert (sent.first_id, sent.last.id) == (1, 3)
+    assert [message.text for message in alice.messages()] == ["message 0", "message 1", "message 2"]
+
+
 def test_default_strategy_is_tree_and_start_failure_includes_the_output(peerster_node: StartNode) -> None:
     flags = ["-set=coin=0.3"]
     with pytest.raises(

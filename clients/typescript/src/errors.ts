@@ -88,8 +88,8 @@ export function asTransientError(error: unknown): PeersterError | undefined {
 
 const READ_ONLY_METHOD = /^(Get|List|Watch|Await|Explain)/;
 /**
- * Methods that are not safe to retry, because a second call would repeat their effect. SendMessage is handled
- * separately.
+ * Methods that are not safe to retry, because a second call would repeat their effect. SendMessage and
+ * BatchSendMessages are handled separately.
  */
 const NON_IDEMPOTENT_METHODS = new Set([
   'CreateNetwork',
@@ -113,7 +113,8 @@ export function explainTimeout(error: unknown, path: string, signal: AbortSignal
 }
 
 function retryAdvice(method: string): string {
-  if (method === 'SendMessage') return 'so a retry may publish a duplicate unless both calls use the same request ID';
+  if (method === 'SendMessage' || method === 'BatchSendMessages')
+    return 'so a retry may publish a duplicate unless both calls use the same request ID';
   return NON_IDEMPOTENT_METHODS.has(method) ? 'so check the result before you retry' : 'but it is safe to retry';
 }
 

@@ -27,7 +27,7 @@ export * as faults from './faults.js';
 export type { Download, Search } from './files.js';
 export { Network } from './network.js';
 export type { EngineName, NetworkOptions } from './network-options.js';
-export { Node, type NodeOrAddress, type SendOptions } from './node.js';
+export { Node, type NodeOrAddress, type SendBatchOptions, type SendOptions } from './node.js';
 export type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 export { RunResult } from './run-result.js';
 export type { NodeOrName, NodeSelector } from './selection.js';

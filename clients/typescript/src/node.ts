@@ -2,6 +2,7 @@
 // (watch.ts), file transfers (files.ts) and lifecycle control (lifecycle.ts).
 
 import type {
+  BatchSendMessagesResponse,
   EventKind,
   MessageFilter,
   NodeFile,
@@ -36,6 +37,9 @@ export interface SendOptions extends CallOptions {
   readonly timeout?: number | undefined;
 }
 
+/** Options for {@link Node.sendBatch}. The options apply to the batch as a whole. */
+export type SendBatchOptions = Omit<SendOptions, 'to'>;
+
 /** A node, or its gossip address as `host:port`. */
 export type NodeOrAddress = string | { readonly gossipAddress: string };
 
@@ -46,6 +50,11 @@ interface NodeConnection extends Omit<Connection, 'close'> {
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_PAGE_SIZE = 1_000;
+
+/** Returns the request fields that make a send wait for replicas. */
+function toReplication(minReplicas: number, timeout: number) {
+  return minReplicas > 1 ? { minReplicas, timeout: toDuration(timeout) } : { minReplicas };
+}
 
 /**
  * A client for a single gossip node. The node can be a standalone process or part of a network.
@@ -171,8 +180,29 @@ export class Node implements AsyncDisposable {
     text: string,
     { to = '', requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendOptions = {},
   ): Promise<SendMessageResponse> {
-    const replication = minReplicas > 1 ? { minReplicas, timeout: toDuration(timeout) } : { minReplicas };
-    return this.rpc.sendMessage({ text, destination: to, requestId, ...replication }, options);
+    return this.rpc.sendMessage({ text, destination: to, requestId, ...toReplication(minReplicas, timeout) }, options);
+  }
+
+  /**
+   * Publishes rumors in one call, in order and with consecutive IDs. The node accepts either all of them or none.
+   *
+   * @param texts - 1 to 1,000 payloads, each 1 to 8,192 bytes of UTF-8, and at most 4 MiB in total.
+   * @returns The origin and the range of IDs. To wait for the whole batch, wait for the rumor `lastId`.
+   * @throws {PeersterError} `INVALID_REQUEST` if the batch is empty or too long, or an error of {@link Node.send}. If a
+   *   text is invalid, `metadata.index` is its index.
+   * @example
+   * ```ts
+   * const { origin, lastId } = await alice.sendBatch(['one', 'two', 'three']);
+   * await bob.awaitMessage({ origin, id: lastId });
+   * ```
+   */
+  sendBatch(
+    texts: readonly string[],
+    { requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendBatchOptions = {},
+  ): Promise<BatchSendMessagesResponse> {
+    // A string is also iterable, and each of its characters would become a message.
+    if (!Array.isArray(texts)) throw new TypeError('texts must be an array of strings; use send for a single message');
+    return this.rpc.batchSendMessages({ texts, requestId, ...toReplication(minReplicas, timeout) }, options);
   }
 
   /**

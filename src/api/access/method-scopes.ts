@@ -13,6 +13,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
   'peerster.v1.NodeService': {
     GetNode: 'read',
     SendMessage: 'write',
+    BatchSendMessages: 'write',
     ListMessages: 'read',
     WatchRumors: 'read',
     AddPeer: 'write',

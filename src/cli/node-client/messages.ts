@@ -23,6 +23,7 @@ import { commanderCommand, integerParser } from '../commander-command.js';
 import { ErrorWithHint, type Io, readArgument, UsageError } from '../io.js';
 import { formatJsonMessage, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
+import { sendLines } from './send-lines.js';
 
 const LIST_EXAMPLES = [
   'peerster messages',
@@ -122,6 +123,7 @@ interface SendFlags extends NodeClientFlags {
   readonly to?: string;
   readonly requestId?: string;
   readonly minReplicas?: number;
+  readonly lines?: boolean;
 }
 
 const SEND_EXAMPLES = [
@@ -131,6 +133,7 @@ const SEND_EXAMPLES = [
   'peerster send --address 127.0.0.1:10001 --json hello',
   'peerster send -- "-1 is a number"',
   'git log -1 --format=%s | peerster send -',
+  'tail -f app.log | peerster send --lines -',
 ];
 
 /** The `peerster send TEXT` command. */
@@ -138,6 +141,13 @@ export const sendCommand = commanderCommand((io) =>
   nodeClientParser('send', 'Publishes a message as a rumor, or sends a private message to one node.', SEND_EXAMPLES)
     .argument('<text...>', 'message text, or - for standard input')
     .option(...JSON_OPTION)
+    .addOption(
+      // Batch boundaries depend on when the input arrives, so a retry could not reuse a request ID.
+      new Option('--lines', 'publish each non-empty line of standard input as a message, in batches').conflicts([
+        'to',
+        'requestId',
+      ]),
+    )
     .option('--to <node>', 'send a private message to this node')
     .option(
       '--request-id <id>',
@@ -148,7 +158,11 @@ export const sendCommand = commanderCommand((io) =>
       'wait up to 10 s until this many nodes, including this one, have stored the message',
       integerParser(1, 1_000),
     )
-    .action((words: string[], flags: SendFlags) => sendMessage(requireSingleArgument(words), flags, io)),
+    .action((words: string[], flags: SendFlags) => {
+      if (!flags.lines) return sendMessage(requireSingleArgument(words), flags, io);
+      if (words.join(' ') !== '-') throw new UsageError('--lines reads standard input; use: peerster send --lines -');
+      return sendLines(flags, io);
+    }),
 );
 
 function requireSingleArgument(words: readonly string[]): string {

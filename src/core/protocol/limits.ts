@@ -161,6 +161,8 @@ export const LIMITS = {
   searchResultChunks: 1_048_576,
   /** Maximum number of peers that each rate limiter tracks. The oldest entry is evicted first. */
   rateLimitedPeers: 256,
+  /** Maximum number of messages in a BatchSendMessages request. The node publishes a batch without yielding. */
+  sendBatchMessages: 1_000,
   /**
    * Maximum number of request IDs that a node stores to make SendMessage idempotent. The oldest ID is evicted first.
    */

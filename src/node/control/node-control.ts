@@ -163,9 +163,16 @@ export interface MessageRequest {
   readonly requestId: string;
   /** Hash of the request's content. A request that reuses a request ID with different content is rejected. */
   readonly fingerprint: number;
+  /** Index of the message among the messages of the request. */
+  readonly index: number;
+  /** Number of messages in the request. */
+  readonly count: number;
 }
 
-/** The stored result of a publish request, which is returned again if the client retries the request. */
+/**
+ * The stored result of a publish request, which is returned again if the client retries the request. Each message of a
+ * batch replaces the result, so after a crash the result describes the last message that reached the disk.
+ */
 export interface StoredResponse extends MessageRequest {
   /** ID of the published message, or 0 if the message has no ID. */
   readonly id: number;

@@ -417,12 +417,12 @@ export class StoredResponses {
    * message.
    */
   add(response: StoredResponse): readonly MetadataRecord[] {
-    const { requestId, fingerprint, id, position } = response;
+    const { requestId, fingerprint, id, position, index, count } = response;
     const metadata: MetadataRecord[] = [
-      { key: REQUEST_PREFIX + requestId, value: JSON.stringify([fingerprint, id, position]) },
+      { key: REQUEST_PREFIX + requestId, value: JSON.stringify([fingerprint, id, position, index, count]) },
     ];
     for (const oldest of this.responses.keys()) {
-      if (this.responses.size < LIMITS.requestIds) break;
+      if (this.responses.size < LIMITS.requestIds || this.responses.has(requestId)) break;
       this.responses.delete(oldest);
       metadata.push({ key: REQUEST_PREFIX + oldest, value: undefined });
     }
@@ -432,6 +432,6 @@ export class StoredResponses {
 }
 
 function parseResponse(key: string, value: string): StoredResponse {
-  const [fingerprint, id, position] = JSON.parse(value) as [number, number, number];
-  return { requestId: key.slice(REQUEST_PREFIX.length), fingerprint, id, position };
+  const [fingerprint, id, position, index = 0, count = 1] = JSON.parse(value) as [number, number, number, ...number[]];
+  return { requestId: key.slice(REQUEST_PREFIX.length), fingerprint, id, position, index, count };
 }

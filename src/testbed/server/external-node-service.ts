@@ -16,8 +16,8 @@ import { getNodeIdentity, getVersionVector, toCountersMessage } from '../../api/
 import { checkPathScope, getShareContent, readUploadData } from '../../api/methods/files.js';
 import { awaitRumors, listMessages, watchRumors } from '../../api/methods/messages.js';
 import { listPeers, listRoutes } from '../../api/methods/peers.js';
+import type { PublishListener } from '../../api/methods/send.js';
 import { watchEvents } from '../../api/methods/watch-events.js';
-import type { PublishListener } from '../../api/node-service.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../../api/service-context.js';
@@ -53,6 +53,7 @@ export function createExternalNodeService(
   return {
     getNode: () => ({ node: describeNode(node, context) }),
     sendMessage: createMessageSender(node, onPublish),
+    batchSendMessages: unsupported(() => 'cannot publish a batch atomically; send one message at a time'),
     listMessages: (request, call) => listMessages(context, request, call),
     watchRumors: (request, call) => watchRumors(context, request, call),
     addPeer: unsupported((term) => `does not support adding peers; use ${term('AddLinks')} to link it to another node`),
@@ -134,7 +135,7 @@ async function publish(
       'INVALID_TEXT',
       'the message contains a NUL character, which cannot be passed as a command-line argument',
     );
-  onPublish(request);
+  onPublish({ ...request, texts: [text] });
   let id = 0;
   if (destination === '') id = await node.publish(text);
   else await node.callClient({ text, dest: destination });

@@ -5,14 +5,14 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc';
 import { apiError } from '../../api/api-error.js';
+import type { PublishListener } from '../../api/methods/send.js';
 import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/node-route.js';
-import { createNodeService, type PublishListener } from '../../api/node-service.js';
+import { createNodeService } from '../../api/node-service.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { ServiceContext } from '../../api/service-context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import type { SendMessageRequest, SendMessageResponse } from '../../gen/peerster/v1/node.js';
 import type {
   CreateNetworkRequest,
   NetworkServiceDefinition,
@@ -458,18 +458,27 @@ function recordCommands(
   history: CommandHistory,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
-  const service = createService(({ text, destination, minReplicas }) => {
-    if (destination === '' && minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
+  const service = createService(({ texts, destination, minReplicas }) => {
+    if (destination !== '' || minReplicas > 1) return;
+    for (const text of texts) history.add({ $case: 'publish', value: { node, text } });
   });
-  const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
-    // A replay cannot reproduce `min_replicas`, which makes the node send extra packets even before it publishes the
-    // message.
-    if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
-    // Even a private message that fails sends packets, because the node searches for a route.
-    if (request.destination !== '') history.omit(`a private message from ${node}`);
-    return service.sendMessage(request, call) as Promise<SendMessageResponse>;
-  };
-  return { ...service, sendMessage, ...Object.fromEntries(UNREPLAYABLE_METHODS.map((name) => [name, omitted(name)])) };
+  return {
+    ...service,
+    sendMessage: sending('sendMessage'),
+    batchSendMessages: sending('batchSendMessages'),
+    ...Object.fromEntries(UNREPLAYABLE_METHODS.map((name) => [name, omitted(name)])),
+  } as NodeService;
+
+  function sending(name: 'sendMessage' | 'batchSendMessages') {
+    return (request: { minReplicas: number; destination?: string }, call: CallContext): unknown => {
+      // A replay cannot reproduce `min_replicas`, which makes the node send extra packets even before it publishes the
+      // message.
+      if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
+      // Even a private message that fails sends packets, because the node searches for a route.
+      if (request.destination) history.omit(`a private message from ${node}`);
+      return service[name](request as never, call);
+    };
+  }
 
   function omitted(name: (typeof UNREPLAYABLE_METHODS)[number]) {
     return (request: never, call: CallContext): unknown => {

@@ -21,6 +21,12 @@ import { connectWith, makeClientDirectory, makeTokenFile, startSecureServer } fr
 
 test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly string[]]>([
   ['GetNode', 'GetNode', (client) => client.getNode({}), ['read', 'write', 'admin']],
+  [
+    'BatchSendMessages',
+    'BatchSendMessages',
+    (client) => client.batchSendMessages({ texts: ['x'] }),
+    ['write', 'admin'],
+  ],
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
   ['sharing a file by path', 'ShareFile', (client) => client.shareFile(sharePathRequests('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],

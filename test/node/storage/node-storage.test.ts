@@ -98,7 +98,14 @@ test("a restarted node advertises an origin's latest route rumor only if it stil
   expect(after.node.node.nextId('Bob')).toBe(4);
 });
 
-const response = (position: number) => ({ requestId: `r${position}`, fingerprint: 7, id: position + 1, position });
+const response = (position: number) => ({
+  requestId: `r${position}`,
+  fingerprint: 7,
+  id: position + 1,
+  position,
+  index: 0,
+  count: 1,
+});
 
 test('StoredResponses evicts the oldest responses from the log and restores the rest in order', () => {
   const [responses, metadata] = [new StoredResponses(new Map()), new Map<string, string>()];

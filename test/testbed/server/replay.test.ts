@@ -63,6 +63,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   return pick<() => Promise<unknown>>(
     ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
     () => node(a).sendMessage({ text: 'now', requestId: pick('', 'once') }),
+    () => node(a).batchSendMessages({ texts: ['one', 'two', 'three'] }),
     () => networks[pick('crashNodes', 'pauseNodes', 'resumeNodes')]({ nodes }),
     () => networks.restartNodes(restart),
     () => networks.addFaults({ faults: [fault] }),

@@ -32,7 +32,7 @@ from peerster.enums import (
     SyncMode,
 )
 from peerster.errors import PeersterError
-from peerster.models import Message, NetworkInfo, NodeInfo, NodeStatus, Peer, RunResult, SentMessage
+from peerster.models import Message, NetworkInfo, NodeInfo, NodeStatus, Peer, RunResult, SentBatch, SentMessage
 from peerster.sync.download import Download
 from peerster.sync.events import EventStream
 from peerster.sync.grading import grade
@@ -71,6 +71,7 @@ __all__ = [
     "RunResult",
     "Search",
     "SearchEndReason",
+    "SentBatch",
     "SentMessage",
     "SyncMode",
     "Watch",

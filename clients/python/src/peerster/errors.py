@@ -104,7 +104,7 @@ def timed_out(deadline: Deadline, explanation: str = "") -> PeersterError:
 _READ_ONLY_PREFIXES = ("Get", "List", "Watch", "Await", "Explain")
 """Name prefixes of the RPCs that have no side effects."""
 _NON_IDEMPOTENT_METHODS = frozenset({"CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"})
-"""RPCs that take effect again if retried. All other RPCs are idempotent, except SendMessage."""
+"""RPCs that take effect again if retried. All other RPCs are idempotent, except SendMessage and BatchSendMessages."""
 
 
 def describe_timeout(method: str, seconds: float | None) -> str:
@@ -112,7 +112,7 @@ def describe_timeout(method: str, seconds: float | None) -> str:
     summary = f"{method} timed out" + ("" if seconds is None else f" after {seconds:g} s")
     if method.startswith(_READ_ONLY_PREFIXES):
         return summary
-    if method == "SendMessage":
+    if method in ("SendMessage", "BatchSendMessages"):
         advice = "a retry publishes a duplicate unless both calls use the same request_id"
     elif method in _NON_IDEMPOTENT_METHODS:
         advice = "check whether it did before retrying, because the call is not idempotent"

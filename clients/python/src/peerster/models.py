@@ -81,6 +81,28 @@ class SentMessage:
 
 
 @dataclass(frozen=True)
+class SentBatch:
+    """The result of ``Node.send_batch``.
+
+    Attributes:
+        origin: Name of the node that published the messages.
+        first_id: Sequence number of the first rumor. The other rumors follow consecutively. 0 in simple mode.
+        last_id: Sequence number of the last rumor. 0 in simple mode.
+        resume_token: Opaque token that resumes a watch on the sending node after the last message.
+    """
+
+    origin: str
+    first_id: int
+    last_id: int
+    resume_token: str
+
+    @property
+    def last(self) -> SentMessage:
+        """The last message. Pass it to ``Node.await_message`` to wait for the whole batch."""
+        return SentMessage(self.origin, self.last_id, self.resume_token)
+
+
+@dataclass(frozen=True)
 class Peer:
     """A node to which another node sends packets directly.
 

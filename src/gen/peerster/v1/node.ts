@@ -42,7 +42,8 @@ export const protobufFileName = "peerster/v1/node.proto";
  * - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
  *
  * A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
- * PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
+ * PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
+ * `request_id`.
  *
  * In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
  */
@@ -713,6 +714,37 @@ export interface SendMessageResponse {
   /** The ID that was assigned to the rumor. Always 0 for simple and private messages. */
   id: number;
   /** An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages. */
+  resumeToken: string;
+}
+
+/** Request message for NodeService.BatchSendMessages. */
+export interface BatchSendMessagesRequest {
+  /** Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB. */
+  texts: string[];
+  /**
+   * Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
+   * texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
+   * node keeps for this method and SendMessage together.
+   */
+  requestId: string;
+  /**
+   * Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
+   * and its direct peers. If 0 or 1, the call does not wait for peers.
+   */
+  minReplicas: number;
+  /** Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline. */
+  timeout: Duration | undefined;
+}
+
+/** Response message for NodeService.BatchSendMessages. */
+export interface BatchSendMessagesResponse {
+  /** The name of the node that published the messages. */
+  origin: string;
+  /** The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode. */
+  firstId: number;
+  /** The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode. */
+  lastId: number;
+  /** An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
 }
 
@@ -2993,6 +3025,262 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     const message = createBaseSendMessageResponse();
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
+    message.resumeToken = object.resumeToken ?? "";
+    return message;
+  },
+};
+
+function createBaseBatchSendMessagesRequest(): BatchSendMessagesRequest {
+  return { texts: [], requestId: "", minReplicas: 0, timeout: undefined };
+}
+
+export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
+  encode(message: BatchSendMessagesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.texts) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    if (message.minReplicas !== 0) {
+      writer.uint32(24).uint32(message.minReplicas);
+    }
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BatchSendMessagesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBatchSendMessagesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.texts.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.minReplicas = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BatchSendMessagesRequest {
+    return {
+      texts: globalThis.Array.isArray(object?.texts) ? object.texts.map((e: any) => globalThis.String(e)) : [],
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : "",
+      minReplicas: isSet(object.minReplicas)
+        ? globalThis.Number(object.minReplicas)
+        : isSet(object.min_replicas)
+        ? globalThis.Number(object.min_replicas)
+        : 0,
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+    };
+  },
+
+  toJSON(message: BatchSendMessagesRequest): unknown {
+    const obj: any = {};
+    if (message.texts?.length) {
+      obj.texts = message.texts;
+    }
+    if (message.requestId !== "") {
+      obj.requestId = message.requestId;
+    }
+    if (message.minReplicas !== 0) {
+      obj.minReplicas = Math.round(message.minReplicas);
+    }
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<BatchSendMessagesRequest>): BatchSendMessagesRequest {
+    return BatchSendMessagesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BatchSendMessagesRequest>): BatchSendMessagesRequest {
+    const message = createBaseBatchSendMessagesRequest();
+    message.texts = object.texts?.map((e) => e) || [];
+    message.requestId = object.requestId ?? "";
+    message.minReplicas = object.minReplicas ?? 0;
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBatchSendMessagesResponse(): BatchSendMessagesResponse {
+  return { origin: "", firstId: 0, lastId: 0, resumeToken: "" };
+}
+
+export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = {
+  encode(message: BatchSendMessagesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== "") {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.firstId !== 0) {
+      writer.uint32(16).uint32(message.firstId);
+    }
+    if (message.lastId !== 0) {
+      writer.uint32(24).uint32(message.lastId);
+    }
+    if (message.resumeToken !== "") {
+      writer.uint32(34).string(message.resumeToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BatchSendMessagesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBatchSendMessagesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.firstId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lastId = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.resumeToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): BatchSendMessagesResponse {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
+      firstId: isSet(object.firstId)
+        ? globalThis.Number(object.firstId)
+        : isSet(object.first_id)
+        ? globalThis.Number(object.first_id)
+        : 0,
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : 0,
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+    };
+  },
+
+  toJSON(message: BatchSendMessagesResponse): unknown {
+    const obj: any = {};
+    if (message.origin !== "") {
+      obj.origin = message.origin;
+    }
+    if (message.firstId !== 0) {
+      obj.firstId = Math.round(message.firstId);
+    }
+    if (message.lastId !== 0) {
+      obj.lastId = Math.round(message.lastId);
+    }
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<BatchSendMessagesResponse>): BatchSendMessagesResponse {
+    return BatchSendMessagesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BatchSendMessagesResponse>): BatchSendMessagesResponse {
+    const message = createBaseBatchSendMessagesResponse();
+    message.origin = object.origin ?? "";
+    message.firstId = object.firstId ?? 0;
+    message.lastId = object.lastId ?? 0;
     message.resumeToken = object.resumeToken ?? "";
     return message;
   },
@@ -7960,6 +8248,40 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
+     * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+     * than SendMessage. To send a private message, use SendMessage.
+     *
+     * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+     * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+     * peers can lose part of a large batch.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+     * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+     * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+     *   long, or `min_replicas` is greater than 1 in simple mode.
+     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+     * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+     *   that would have no ID.
+     * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+     *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+     *   `replicaCount`, and `id`, the ID of the last message.
+     * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+     *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+     *   new request ID.
+     * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+     */
+    batchSendMessages: {
+      name: "BatchSendMessages",
+      requestType: BatchSendMessagesRequest as typeof BatchSendMessagesRequest,
+      requestStream: false,
+      responseType: BatchSendMessagesResponse as typeof BatchSendMessagesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
      * Lists the messages in the node's log, oldest first by default.
      *
      * Errors:
@@ -8311,6 +8633,36 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<SendMessageResponse>>;
   /**
+   * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+   * than SendMessage. To send a private message, use SendMessage.
+   *
+   * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+   * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+   * peers can lose part of a large batch.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+   *   long, or `min_replicas` is greater than 1 in simple mode.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+   *   that would have no ID.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+   *   `replicaCount`, and `id`, the ID of the last message.
+   * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+   *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+   *   new request ID.
+   * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+   */
+  batchSendMessages(
+    request: BatchSendMessagesRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<BatchSendMessagesResponse>>;
+  /**
    * Lists the messages in the node's log, oldest first by default.
    *
    * Errors:
@@ -8576,6 +8928,36 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<SendMessageRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<SendMessageResponse>;
+  /**
+   * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+   * than SendMessage. To send a private message, use SendMessage.
+   *
+   * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+   * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+   * peers can lose part of a large batch.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+   *   long, or `min_replicas` is greater than 1 in simple mode.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+   *   that would have no ID.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+   *   `replicaCount`, and `id`, the ID of the last message.
+   * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+   *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+   *   new request ID.
+   * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+   */
+  batchSendMessages(
+    request: DeepPartial<BatchSendMessagesRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<BatchSendMessagesResponse>;
   /**
    * Lists the messages in the node's log, oldest first by default.
    *

@@ -10,7 +10,7 @@ A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
@@ -239,6 +239,34 @@ class Node:
         request.min_replicas = min_replicas
         request.timeout.CopyFrom(to.duration(timeout))
         return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request, timeout=None))
+
+    async def send_batch(
+        self, texts: Iterable[str], *, request_id: str = "", min_replicas: int = 0, timeout: Seconds = 10.0
+    ) -> models.SentBatch:
+        """Publishes rumors in one call, in order and with consecutive IDs. The node accepts either all of them or none.
+
+        Args:
+            texts: 1 to 1,000 payloads, each 1 to 8,192 bytes in UTF-8, and at most 4 MiB in total.
+            request_id: Idempotency key. A retry with the same ID and texts returns the original result.
+            min_replicas: Number of nodes, including this node, that must store all rumors before the call returns.
+            timeout: Maximum time to wait for ``min_replicas``, in seconds.
+
+        Returns:
+            The origin and the range of IDs.
+
+        Raises:
+            PeersterError: INVALID_REQUEST if the batch is empty or too long, or an error of ``send``. If a payload is
+                invalid, ``metadata["index"]`` is its index.
+            TypeError: If ``texts`` is a single string.
+        """
+        if isinstance(texts, str):
+            raise TypeError("texts must be a collection of strings; use send for a single message")
+        request = pb.BatchSendMessagesRequest(texts=texts, request_id=request_id)
+        if 0 <= min_replicas <= 1:
+            return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request))
+        request.min_replicas = min_replicas
+        request.timeout.CopyFrom(to.duration(timeout))
+        return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request, timeout=None))
 
     async def messages(
         self, *, origin: NodeRef = "", kind: MessageKind | str | None = None, conversation: NodeRef = ""

@@ -28,7 +28,8 @@ to many methods and are not repeated:
 - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
 
 A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
-PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
+PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
+`request_id`.
 
 In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
 """
@@ -776,6 +777,76 @@ class SendMessageResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
 
 global___SendMessageResponse = SendMessageResponse
+
+@typing.final
+class BatchSendMessagesRequest(google.protobuf.message.Message):
+    """Request message for NodeService.BatchSendMessages."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    TEXTS_FIELD_NUMBER: builtins.int
+    REQUEST_ID_FIELD_NUMBER: builtins.int
+    MIN_REPLICAS_FIELD_NUMBER: builtins.int
+    TIMEOUT_FIELD_NUMBER: builtins.int
+    request_id: builtins.str
+    """Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
+    texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
+    node keeps for this method and SendMessage together.
+    """
+    min_replicas: builtins.int
+    """Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
+    and its direct peers. If 0 or 1, the call does not wait for peers.
+    """
+    @property
+    def texts(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB."""
+
+    @property
+    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline."""
+
+    def __init__(
+        self,
+        *,
+        texts: collections.abc.Iterable[builtins.str] | None = ...,
+        request_id: builtins.str = ...,
+        min_replicas: builtins.int = ...,
+        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["min_replicas", b"min_replicas", "request_id", b"request_id", "texts", b"texts", "timeout", b"timeout"]) -> None: ...
+
+global___BatchSendMessagesRequest = BatchSendMessagesRequest
+
+@typing.final
+class BatchSendMessagesResponse(google.protobuf.message.Message):
+    """Response message for NodeService.BatchSendMessages."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ORIGIN_FIELD_NUMBER: builtins.int
+    FIRST_ID_FIELD_NUMBER: builtins.int
+    LAST_ID_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    origin: builtins.str
+    """The name of the node that published the messages."""
+    first_id: builtins.int
+    """The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode."""
+    last_id: builtins.int
+    """The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode."""
+    resume_token: builtins.str
+    """An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages."""
+    def __init__(
+        self,
+        *,
+        origin: builtins.str = ...,
+        first_id: builtins.int = ...,
+        last_id: builtins.int = ...,
+        resume_token: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
+
+global___BatchSendMessagesResponse = BatchSendMessagesResponse
 
 @typing.final
 class MessageFilter(google.protobuf.message.Message):

@@ -46,6 +46,11 @@ class NodeServiceStub(object):
                 request_serializer=peerster_dot_v1_dot_node__pb2.SendMessageRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.SendMessageResponse.FromString,
                 _registered_method=True)
+        self.BatchSendMessages = channel.unary_unary(
+                '/peerster.v1.NodeService/BatchSendMessages',
+                request_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
+                _registered_method=True)
         self.ListMessages = channel.unary_unary(
                 '/peerster.v1.NodeService/ListMessages',
                 request_serializer=peerster_dot_v1_dot_node__pb2.ListMessagesRequest.SerializeToString,
@@ -175,6 +180,36 @@ class NodeServiceServicer(object):
         - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
         still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
         `replicaCount`, `id`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def BatchSendMessages(self, request, context):
+        """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+        than SendMessage. To send a private message, use SendMessage.
+
+        The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+        does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+        peers can lose part of a large batch.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+        - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+        long, or `min_replicas` is greater than 1 in simple mode.
+        - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+        - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+        that would have no ID.
+        - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+        still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+        `replicaCount`, and `id`, the ID of the last message.
+        - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+        writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+        new request ID.
+        - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -442,6 +477,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     request_deserializer=peerster_dot_v1_dot_node__pb2.SendMessageRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.SendMessageResponse.SerializeToString,
             ),
+            'BatchSendMessages': grpc.unary_unary_rpc_method_handler(
+                    servicer.BatchSendMessages,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.SerializeToString,
+            ),
             'ListMessages': grpc.unary_unary_rpc_method_handler(
                     servicer.ListMessages,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.ListMessagesRequest.FromString,
@@ -589,6 +629,33 @@ class NodeService(object):
             '/peerster.v1.NodeService/SendMessage',
             peerster_dot_v1_dot_node__pb2.SendMessageRequest.SerializeToString,
             peerster_dot_v1_dot_node__pb2.SendMessageResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def BatchSendMessages(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/BatchSendMessages',
+            peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -28,7 +28,8 @@ to many methods and are not repeated:
 - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
 
 A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
-PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
+PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
+`request_id`.
 
 In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
 """
@@ -87,6 +88,36 @@ class NodeServiceStub:
     - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
       still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
       `replicaCount`, `id`.
+    """
+
+    BatchSendMessages: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.BatchSendMessagesRequest,
+        peerster.v1.node_pb2.BatchSendMessagesResponse,
+    ]
+    """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+    than SendMessage. To send a private message, use SendMessage.
+
+    The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+    does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+    peers can lose part of a large batch.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+    - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+      long, or `min_replicas` is greater than 1 in simple mode.
+    - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+    - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+      that would have no ID.
+    - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+      still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+      `replicaCount`, and `id`, the ID of the last message.
+    - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+      writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+      new request ID.
+    - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
     """
 
     ListMessages: grpc.UnaryUnaryMultiCallable[
@@ -374,6 +405,36 @@ class NodeServiceAsyncStub:
     - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
       still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
       `replicaCount`, `id`.
+    """
+
+    BatchSendMessages: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.BatchSendMessagesRequest,
+        peerster.v1.node_pb2.BatchSendMessagesResponse,
+    ]
+    """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+    than SendMessage. To send a private message, use SendMessage.
+
+    The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+    does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+    peers can lose part of a large batch.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+    - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+      long, or `min_replicas` is greater than 1 in simple mode.
+    - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+    - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+      that would have no ID.
+    - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+      still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+      `replicaCount`, and `id`, the ID of the last message.
+    - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+      writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+      new request ID.
+    - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
     """
 
     ListMessages: grpc.aio.UnaryUnaryMultiCallable[
@@ -665,6 +726,38 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
           still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
           `replicaCount`, `id`.
+        """
+
+    @abc.abstractmethod
+    def BatchSendMessages(
+        self,
+        request: peerster.v1.node_pb2.BatchSendMessagesRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.BatchSendMessagesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.BatchSendMessagesResponse]]:
+        """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+        than SendMessage. To send a private message, use SendMessage.
+
+        The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+        does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+        peers can lose part of a large batch.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+        - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+          long, or `min_replicas` is greater than 1 in simple mode.
+        - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+        - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+          that would have no ID.
+        - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+          still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+          `replicaCount`, and `id`, the ID of the last message.
+        - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+          writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+          new request ID.
+        - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
         """
 
     @abc.abstractmethod

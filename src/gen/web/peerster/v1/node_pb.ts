@@ -25,7 +25,8 @@
 // - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
 //
 // A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
-// PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
+// PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage or BatchSendMessages safely, set
+// `request_id`.
 //
 // In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
 
@@ -43,7 +44,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file peerster/v1/node.proto.
  */
 export const file_peerster_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("ChZwZWVyc3Rlci92MS9ub2RlLnByb3RvEgtwZWVyc3Rlci52MSKOAgoLTm9kZU1lc3NhZ2USJgoEa2luZBgBIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEg4KBm9yaWdpbhgCIAEoCRIKCgJpZBgDIAEoDRIMCgR0ZXh0GAQgASgJEhUKDXJlY2VpdmVkX2Zyb20YBSABKAkSLwoLYWNjZXB0X3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm9mZnNldBgHIAEoBBITCgtkZXN0aW5hdGlvbhgIIAEoCRIUCgxyZXN1bWVfdG9rZW4YCSABKAkSDAoEbm9kZRgKIAEoCRISCgVlcG9jaBgLIAEoDUgAiAEBQggKBl9lcG9jaCJTChJWZXJzaW9uVmVjdG9yRW50cnkSDgoGb3JpZ2luGAEgASgJEg8KB2xhc3RfaWQYAiABKA0SEgoFZXBvY2gYAyABKA1IAIgBAUIICgZfZXBvY2giaQoLUGFja2V0Q291bnQSDAoEa2luZBgBIAEoCRISCgpwYWNrZXRzX2luGAIgASgEEhAKCGJ5dGVzX2luGAMgASgEEhMKC3BhY2tldHNfb3V0GAQgASgEEhEKCWJ5dGVzX291dBgFIAEoBCIqCglEcm9wQ291bnQSDgoGcmVhc29uGAEgASgJEg0KBWNvdW50GAIgASgEIr4BCghDb3VudGVycxIpCgdwYWNrZXRzGAEgAygLMhgucGVlcnN0ZXIudjEuUGFja2V0Q291bnQSJQoFZHJvcHMYAiADKAsyFi5wZWVyc3Rlci52MS5Ecm9wQ291bnQSGAoQc2VuZF9lcnJvcl9jb3VudBgDIAEoBBInChpyZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudBgEIAEoBEgAiAEBQh0KG19yZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudCI0CgdTZXR0aW5nEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAESDAoEdW5pdBgDIAEoCSIQCg5HZXROb2RlUmVxdWVzdCIyCg9HZXROb2RlUmVzcG9uc2USHwoEbm9kZRgBIAEoCzIRLnBlZXJzdGVyLnYxLk5vZGUi+AIKBE5vZGUSDAoEbmFtZRgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoCRIWCg5nb3NzaXBfYWRkcmVzcxgDIAEoCRISCgp1aV9hZGRyZXNzGAQgASgJEg8KB3ZlcnNpb24YBSABKAkSEAoIc3RyYXRlZ3kYBiABKAkSJgoIc2V0dGluZ3MYByADKAsyFC5wZWVyc3Rlci52MS5TZXR0aW5nEi4KCnN0YXJ0X3RpbWUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEicKCGNvdW50ZXJzGAkgASgLMhUucGVlcnN0ZXIudjEuQ291bnRlcnMSFAoMcmVzdW1lX3Rva2VuGAogASgJEhUKDW9sZGVzdF9vZmZzZXQYCyABKAQSKQoHc3RvcmFnZRgMIAEoCzIYLnBlZXJzdGVyLnYxLk5vZGVTdG9yYWdlEiUKB3NpZ25pbmcYDSABKAsyFC5wZWVyc3Rlci52MS5TaWduaW5nIjUKB1NpZ25pbmcSEgoKcHVibGljX2tleRgBIAEoCRIWCg5mb3JrZWRfb3JpZ2lucxgCIAMoCSJPCgtOb2RlU3RvcmFnZRIWCg5kYXRhX2RpcmVjdG9yeRgBIAEoCRIoCglzeW5jX21vZGUYAiABKA4yFS5wZWVyc3Rlci52MS5TeW5jTW9kZSKNAQoSU2VuZE1lc3NhZ2VSZXF1ZXN0EgwKBHRleHQYASABKAkSEwoLZGVzdGluYXRpb24YAiABKAkSEgoKcmVxdWVzdF9pZBgDIAEoCRIUCgxtaW5fcmVwbGljYXMYBCABKA0SKgoHdGltZW91dBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJHChNTZW5kTWVzc2FnZVJlc3BvbnNlEg4KBm9yaWdpbhgBIAEoCRIKCgJpZBgCIAEoDRIUCgxyZXN1bWVfdG9rZW4YAyABKAkiXQoNTWVzc2FnZUZpbHRlchIOCgZvcmlnaW4YASABKAkSJgoEa2luZBgCIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEhQKDGNvbnZlcnNhdGlvbhgDIAEoCSKvAQoTTGlzdE1lc3NhZ2VzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIqCgZmaWx0ZXIYAyABKAsyGi5wZWVyc3Rlci52MS5NZXNzYWdlRmlsdGVyEhQKDG5ld2VzdF9maXJzdBgEIAEoCBIvCgx3YWl0X3RpbWVvdXQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ihgEKFExpc3RNZXNzYWdlc1Jlc3BvbnNlEioKCG1lc3NhZ2VzGAEgAygLMhgucGVlcnN0ZXIudjEuTm9kZU1lc3NhZ2USFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEhQKDHJlc3VtZV90b2tlbhgDIAEoCRITCgtleHBsYW5hdGlvbhgEIAEoCSK6AQoSV2F0Y2hSdW1vcnNSZXF1ZXN0EhQKDHJlc3VtZV90b2tlbhgBIAEoCRIWCg5mcm9tX2JlZ2lubmluZxgCIAEoCBIqCgZmaWx0ZXIYAyABKAsyGi5wZWVyc3Rlci52MS5NZXNzYWdlRmlsdGVyEjQKEXByb2dyZXNzX2ludGVydmFsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDGFkdmFuY2VfdGltZRgFIAEoCCK/AQoTV2F0Y2hSdW1vcnNSZXNwb25zZRItCgpzdWJzY3JpYmVkGAEgASgLMhcucGVlcnN0ZXIudjEuU3Vic2NyaWJlZEgAEioKBWJhdGNoGAIgASgLMhkucGVlcnN0ZXIudjEuTWVzc2FnZUJhdGNoSAASLgoIcHJvZ3Jlc3MYAyABKAsyGi5wZWVyc3Rlci52MS5XYXRjaFByb2dyZXNzSAASFAoMcmVzdW1lX3Rva2VuGAQgASgJQgcKBWV2ZW50IjUKClN1YnNjcmliZWQSEQoJbG9nX3Jlc2V0GAEgASgIEhQKDHZpcnR1YWxfdGltZRgCIAEoCCI6CgxNZXNzYWdlQmF0Y2gSKgoIbWVzc2FnZXMYASADKAsyGC5wZWVyc3Rlci52MS5Ob2RlTWVzc2FnZSIPCg1XYXRjaFByb2dyZXNzIiEKDkFkZFBlZXJSZXF1ZXN0Eg8KB2FkZHJlc3MYASABKAkiMgoPQWRkUGVlclJlc3BvbnNlEh8KBHBlZXIYASABKAsyES5wZWVyc3Rlci52MS5QZWVyIiQKEVJlbW92ZVBlZXJSZXF1ZXN0Eg8KB2FkZHJlc3MYASABKAkiFAoSUmVtb3ZlUGVlclJlc3BvbnNlIjkKEExpc3RQZWVyc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiTgoRTGlzdFBlZXJzUmVzcG9uc2USIAoFcGVlcnMYASADKAsyES5wZWVyc3Rlci52MS5QZWVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSLOAQoEUGVlchIPCgdhZGRyZXNzGAEgASgJEhIKCmNvbmZpZ3VyZWQYAiABKAgSMwoPbGFzdF9oZWFyZF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgdkaWFsZWN0GAQgASgOMhgucGVlcnN0ZXIudjEuUGVlckRpYWxlY3QSDAoEbmFtZRgFIAEoCRIzCgxyZWFjaGFiaWxpdHkYBiABKA4yHS5wZWVyc3Rlci52MS5QZWVyUmVhY2hhYmlsaXR5IkkKElNlYXJjaEZpbGVzUmVxdWVzdBIQCghrZXl3b3JkcxgBIAMoCRIOCgZidWRnZXQYAiABKAQSEQoJc2VhcmNoX2lkGAMgASgNIqMBChNTZWFyY2hGaWxlc1Jlc3BvbnNlEi0KB3N0YXJ0ZWQYASABKAsyGi5wZWVyc3Rlci52MS5TZWFyY2hTdGFydGVkSAASKQoFZm91bmQYAiABKAsyGC5wZWVyc3Rlci52MS5TZWFyY2hNYXRjaEgAEikKBWVuZGVkGAMgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoRW5kZWRIAEIHCgVldmVudCIiCg1TZWFyY2hTdGFydGVkEhEKCXNlYXJjaF9pZBgBIAEoDSJlCgtTZWFyY2hNYXRjaBIRCglmaWxlX25hbWUYASABKAkSEAoIbWV0YWhhc2gYAiABKAkSDAoEbm9kZRgDIAEoCRIOCgZjaHVua3MYBCADKA0SEwoLY2h1bmtfY291bnQYBSABKAQiVQoLU2VhcmNoRW5kZWQSLAoGcmVhc29uGAEgASgOMhwucGVlcnN0ZXIudjEuU2VhcmNoRW5kUmVhc29uEhgKEGZ1bGxfbWF0Y2hfY291bnQYAiABKA0iKAoTQ2FuY2VsU2VhcmNoUmVxdWVzdBIRCglzZWFyY2hfaWQYASABKA0iFgoUQ2FuY2VsU2VhcmNoUmVzcG9uc2UiOgoRTGlzdFJvdXRlc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiUQoSTGlzdFJvdXRlc1Jlc3BvbnNlEiIKBnJvdXRlcxgBIAMoCzISLnBlZXJzdGVyLnYxLlJvdXRlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIWChRBbm5vdW5jZVJvdXRlUmVxdWVzdCIXChVBbm5vdW5jZVJvdXRlUmVzcG9uc2UiQAoFUm91dGUSEwoLZGVzdGluYXRpb24YASABKAkSEAoIbmV4dF9ob3AYAiABKAkSEAoIcnVtb3JfaWQYAyABKA0iTQoQU2hhcmVGaWxlUmVxdWVzdBIOCgRwYXRoGAEgASgJSAASDgoEbmFtZRgCIAEoCUgAEg4KBGRhdGEYAyABKAxIAEIJCgdjb250ZW50IjgKEVNoYXJlRmlsZVJlc3BvbnNlEiMKBGZpbGUYASABKAsyFS5wZWVyc3Rlci52MS5Ob2RlRmlsZSJvCghOb2RlRmlsZRIMCgRuYW1lGAEgASgJEhAKCG1ldGFoYXNoGAIgASgJEhIKCnNpemVfYnl0ZXMYAyABKAQSEwoLY2h1bmtfY291bnQYBCABKAQSGgoSc3RvcmVkX2NodW5rX2NvdW50GAUgASgEIjkKEExpc3RGaWxlc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiUgoRTGlzdEZpbGVzUmVzcG9uc2USJAoFZmlsZXMYASADKAsyFS5wZWVyc3Rlci52MS5Ob2RlRmlsZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiRgoTRG93bmxvYWRGaWxlUmVxdWVzdBIQCghtZXRhaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEg8KB3NvdXJjZXMYAyADKAkiqgEKFERvd25sb2FkRmlsZVJlc3BvbnNlEi8KB3N0YXJ0ZWQYASABKAsyHC5wZWVyc3Rlci52MS5Eb3dubG9hZFN0YXJ0ZWRIABIxCghwcm9ncmVzcxgCIAEoCzIdLnBlZXJzdGVyLnYxLkRvd25sb2FkUHJvZ3Jlc3NIABIlCgRmaWxlGAMgASgLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGVIAEIHCgVldmVudCIfCg9Eb3dubG9hZFN0YXJ0ZWQSDAoEbmFtZRgBIAEoCSKjAQoQRG93bmxvYWRQcm9ncmVzcxIaChJzdG9yZWRfY2h1bmtfY291bnQYASABKAQSEwoLY2h1bmtfY291bnQYAiABKAQSFgoOcmVjZWl2ZWRfYnl0ZXMYAyABKAQSGAoQYnl0ZXNfcGVyX3NlY29uZBgEIAEoARIsCgdzb3VyY2VzGAUgAygLMhsucGVlcnN0ZXIudjEuRG93bmxvYWRTb3VyY2UiSQoORG93bmxvYWRTb3VyY2USDAoEbmFtZRgBIAEoCRITCgtibG9ja19jb3VudBgCIAEoBBIUCgx1bnJlc3BvbnNpdmUYAyABKAgiIwoPUmVhZEZpbGVSZXF1ZXN0EhAKCG1ldGFoYXNoGAEgASgJIiAKEFJlYWRGaWxlUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIpChVDYW5jZWxEb3dubG9hZFJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkiGAoWQ2FuY2VsRG93bmxvYWRSZXNwb25zZSIZChdHZXRWZXJzaW9uVmVjdG9yUmVxdWVzdCJTChhHZXRWZXJzaW9uVmVjdG9yUmVzcG9uc2USNwoOdmVyc2lvbl92ZWN0b3IYASADKAsyHy5wZWVyc3Rlci52MS5WZXJzaW9uVmVjdG9yRW50cnkieQoSQXdhaXRSdW1vcnNSZXF1ZXN0EjcKDnZlcnNpb25fdmVjdG9yGAEgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5EioKB3RpbWVvdXQYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTgoTQXdhaXRSdW1vcnNSZXNwb25zZRI3Cg52ZXJzaW9uX3ZlY3RvchgBIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeSI7ChJXYXRjaEV2ZW50c1JlcXVlc3QSJQoFa2luZHMYASADKA4yFi5wZWVyc3Rlci52MS5FdmVudEtpbmQilwEKE1dhdGNoRXZlbnRzUmVzcG9uc2USLQoKc3Vic2NyaWJlZBgBIAEoCzIXLnBlZXJzdGVyLnYxLlN1YnNjcmliZWRIABIoCgVldmVudBgCIAEoCzIXLnBlZXJzdGVyLnYxLlRyYWNlRXZlbnRIABIcChJtaXNzZWRfZXZlbnRfY291bnQYAyABKARIAEIJCgdwYXlsb2FkIuMDCgpUcmFjZUV2ZW50EiQKBGtpbmQYASABKA4yFi5wZWVyc3Rlci52MS5FdmVudEtpbmQSKAoEdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEcGVlchgDIAEoCRIOCgZvcmlnaW4YBCABKAkSCgoCaWQYBSABKA0SDAoEdGV4dBgGIAEoCRIQCghhY2NlcHRlZBgHIAEoCBINCgVoZWFkcxgIIAEoCBI3Cg52ZXJzaW9uX3ZlY3RvchgJIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeRIOCgZyZWFzb24YCiABKAkSEgoKc2l6ZV9ieXRlcxgLIAEoDRITCgtkZXN0aW5hdGlvbhgMIAEoCRIRCglob3BfbGltaXQYDSABKA0SEQoJZmlsZV9uYW1lGA4gASgJEhAKCG1ldGFoYXNoGA8gASgJEg0KBWNodW5rGBAgASgEEicKBWZvdW5kGBEgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoTWF0Y2gSEQoJc2VhcmNoX2lkGBIgASgNEjcKEXNlYXJjaF9lbmRfcmVhc29uGBMgASgOMhwucGVlcnN0ZXIudjEuU2VhcmNoRW5kUmVhc29uIhEKD1NodXRkb3duUmVxdWVzdCISChBTaHV0ZG93blJlc3BvbnNlKnYKC01lc3NhZ2VLaW5kEhwKGE1FU1NBR0VfS0lORF9VTlNQRUNJRklFRBAAEhYKEk1FU1NBR0VfS0lORF9SVU1PUhABEhcKE01FU1NBR0VfS0lORF9TSU1QTEUQAhIYChRNRVNTQUdFX0tJTkRfUFJJVkFURRADKlMKCFN5bmNNb2RlEhkKFVNZTkNfTU9ERV9VTlNQRUNJRklFRBAAEhQKEFNZTkNfTU9ERV9BTFdBWVMQARIWChJTWU5DX01PREVfSU5URVJWQUwQAip7CgtQZWVyRGlhbGVjdBIcChhQRUVSX0RJQUxFQ1RfVU5TUEVDSUZJRUQQABIXChNQRUVSX0RJQUxFQ1RfQ09VUlNFEAESGgoWUEVFUl9ESUFMRUNUX1JFRkVSRU5DRRACEhkKFVBFRVJfRElBTEVDVF9QRUVSU1RFUhADKpgBChBQZWVyUmVhY2hhYmlsaXR5EiEKHVBFRVJfUkVBQ0hBQklMSVRZX1VOU1BFQ0lGSUVEEAASHwobUEVFUl9SRUFDSEFCSUxJVFlfUkVBQ0hBQkxFEAESIQodUEVFUl9SRUFDSEFCSUxJVFlfVU5SRUFDSEFCTEUQAhIdChlQRUVSX1JFQUNIQUJJTElUWV9VTktOT1dOEAMqkgEKD1NlYXJjaEVuZFJlYXNvbhIhCh1TRUFSQ0hfRU5EX1JFQVNPTl9VTlNQRUNJRklFRBAAEhsKF1NFQVJDSF9FTkRfUkVBU09OX0ZPVU5EEAESHwobU0VBUkNIX0VORF9SRUFTT05fRVhIQVVTVEVEEAISHgoaU0VBUkNIX0VORF9SRUFTT05fQ0FOQ0VMRUQQAyr+BAoJRXZlbnRLaW5kEhoKFkVWRU5UX0tJTkRfVU5TUEVDSUZJRUQQABIVChFFVkVOVF9LSU5EX0NMSUVOVBABEhUKEUVWRU5UX0tJTkRfU0lNUExFEAISFAoQRVZFTlRfS0lORF9SVU1PUhADEhUKEUVWRU5UX0tJTkRfU1RBVFVTEAQSGAoURVZFTlRfS0lORF9NT05HRVJJTkcQBRITCg9FVkVOVF9LSU5EX0NPSU4QBhIWChJFVkVOVF9LSU5EX0lOX1NZTkMQBxIeChpFVkVOVF9LSU5EX1BFRVJfRElTQ09WRVJFRBAIEhsKF0VWRU5UX0tJTkRfUEVFUl9SRU1PVkVEEAkSGAoURVZFTlRfS0lORF9DT0xMSVNJT04QChIWChJFVkVOVF9LSU5EX0RST1BQRUQQCxIXChNFVkVOVF9LSU5EX1JFTEVBU0VEEAwSFAoQRVZFTlRfS0lORF9ST1VURRANEhYKEkVWRU5UX0tJTkRfUFJJVkFURRAOEhoKFkVWRU5UX0tJTkRfRE9XTkxPQURJTkcQDxIcChhFVkVOVF9LSU5EX1JFQ09OU1RSVUNURUQQEBIeChpFVkVOVF9LSU5EX0RPV05MT0FEX0ZBSUxFRBAREhQKEEVWRU5UX0tJTkRfRk9VTkQQEhIeChpFVkVOVF9LSU5EX1NFQVJDSF9GSU5JU0hFRBATEhsKF0VWRU5UX0tJTkRfU0VBUkNIX0VOREVEEBQSHAoYRVZFTlRfS0lORF9OQU1FX0NPTkZMSUNUEBUSFQoRRVZFTlRfS0lORF9GT1JLRUQQFhIbChdFVkVOVF9LSU5EX1JPVVRFX1JFUEFJUhAXMuYMCgtOb2RlU2VydmljZRJECgdHZXROb2RlEhsucGVlcnN0ZXIudjEuR2V0Tm9kZVJlcXVlc3QaHC5wZWVyc3Rlci52MS5HZXROb2RlUmVzcG9uc2USUAoLU2VuZE1lc3NhZ2USHy5wZWVyc3Rlci52MS5TZW5kTWVzc2FnZVJlcXVlc3QaIC5wZWVyc3Rlci52MS5TZW5kTWVzc2FnZVJlc3BvbnNlElMKDExpc3RNZXNzYWdlcxIgLnBlZXJzdGVyLnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaIS5wZWVyc3Rlci52MS5MaXN0TWVzc2FnZXNSZXNwb25zZRJSCgtXYXRjaFJ1bW9ycxIfLnBlZXJzdGVyLnYxLldhdGNoUnVtb3JzUmVxdWVzdBogLnBlZXJzdGVyLnYxLldhdGNoUnVtb3JzUmVzcG9uc2UwARJECgdBZGRQZWVyEhsucGVlcnN0ZXIudjEuQWRkUGVlclJlcXVlc3QaHC5wZWVyc3Rlci52MS5BZGRQZWVyUmVzcG9uc2USTQoKUmVtb3ZlUGVlchIeLnBlZXJzdGVyLnYxLlJlbW92ZVBlZXJSZXF1ZXN0Gh8ucGVlcnN0ZXIudjEuUmVtb3ZlUGVlclJlc3BvbnNlEkoKCUxpc3RQZWVycxIdLnBlZXJzdGVyLnYxLkxpc3RQZWVyc1JlcXVlc3QaHi5wZWVyc3Rlci52MS5MaXN0UGVlcnNSZXNwb25zZRJSCgtTZWFyY2hGaWxlcxIfLnBlZXJzdGVyLnYxLlNlYXJjaEZpbGVzUmVxdWVzdBogLnBlZXJzdGVyLnYxLlNlYXJjaEZpbGVzUmVzcG9uc2UwARJTCgxDYW5jZWxTZWFyY2gSIC5wZWVyc3Rlci52MS5DYW5jZWxTZWFyY2hSZXF1ZXN0GiEucGVlcnN0ZXIudjEuQ2FuY2VsU2VhcmNoUmVzcG9uc2USTQoKTGlzdFJvdXRlcxIeLnBlZXJzdGVyLnYxLkxpc3RSb3V0ZXNSZXF1ZXN0Gh8ucGVlcnN0ZXIudjEuTGlzdFJvdXRlc1Jlc3BvbnNlElYKDUFubm91bmNlUm91dGUSIS5wZWVyc3Rlci52MS5Bbm5vdW5jZVJvdXRlUmVxdWVzdBoiLnBlZXJzdGVyLnYxLkFubm91bmNlUm91dGVSZXNwb25zZRJMCglTaGFyZUZpbGUSHS5wZWVyc3Rlci52MS5TaGFyZUZpbGVSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuU2hhcmVGaWxlUmVzcG9uc2UoARJKCglMaXN0RmlsZXMSHS5wZWVyc3Rlci52MS5MaXN0RmlsZXNSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuTGlzdEZpbGVzUmVzcG9uc2USVQoMRG93bmxvYWRGaWxlEiAucGVlcnN0ZXIudjEuRG93bmxvYWRGaWxlUmVxdWVzdBohLnBlZXJzdGVyLnYxLkRvd25sb2FkRmlsZVJlc3BvbnNlMAESSQoIUmVhZEZpbGUSHC5wZWVyc3Rlci52MS5SZWFkRmlsZVJlcXVlc3QaHS5wZWVyc3Rlci52MS5SZWFkRmlsZVJlc3BvbnNlMAESWQoOQ2FuY2VsRG93bmxvYWQSIi5wZWVyc3Rlci52MS5DYW5jZWxEb3dubG9hZFJlcXVlc3QaIy5wZWVyc3Rlci52MS5DYW5jZWxEb3dubG9hZFJlc3BvbnNlEl8KEEdldFZlcnNpb25WZWN0b3ISJC5wZWVyc3Rlci52MS5HZXRWZXJzaW9uVmVjdG9yUmVxdWVzdBolLnBlZXJzdGVyLnYxLkdldFZlcnNpb25WZWN0b3JSZXNwb25zZRJQCgtBd2FpdFJ1bW9ycxIfLnBlZXJzdGVyLnYxLkF3YWl0UnVtb3JzUmVxdWVzdBogLnBlZXJzdGVyLnYxLkF3YWl0UnVtb3JzUmVzcG9uc2USUgoLV2F0Y2hFdmVudHMSHy5wZWVyc3Rlci52MS5XYXRjaEV2ZW50c1JlcXVlc3QaIC5wZWVyc3Rlci52MS5XYXRjaEV2ZW50c1Jlc3BvbnNlMAESRwoIU2h1dGRvd24SHC5wZWVyc3Rlci52MS5TaHV0ZG93blJlcXVlc3QaHS5wZWVyc3Rlci52MS5TaHV0ZG93blJlc3BvbnNlQlIKD2NvbS5wZWVyc3Rlci52MUIJTm9kZVByb3RvUAFaMmdpdGh1Yi5jb20vcGVlcnN0ZXIvcGVlcnN0ZXIvY2xpZW50cy9nby9wZWVyc3RlcnYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChZwZWVyc3Rlci92MS9ub2RlLnByb3RvEgtwZWVyc3Rlci52MSKOAgoLTm9kZU1lc3NhZ2USJgoEa2luZBgBIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEg4KBm9yaWdpbhgCIAEoCRIKCgJpZBgDIAEoDRIMCgR0ZXh0GAQgASgJEhUKDXJlY2VpdmVkX2Zyb20YBSABKAkSLwoLYWNjZXB0X3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm9mZnNldBgHIAEoBBITCgtkZXN0aW5hdGlvbhgIIAEoCRIUCgxyZXN1bWVfdG9rZW4YCSABKAkSDAoEbm9kZRgKIAEoCRISCgVlcG9jaBgLIAEoDUgAiAEBQggKBl9lcG9jaCJTChJWZXJzaW9uVmVjdG9yRW50cnkSDgoGb3JpZ2luGAEgASgJEg8KB2xhc3RfaWQYAiABKA0SEgoFZXBvY2gYAyABKA1IAIgBAUIICgZfZXBvY2giaQoLUGFja2V0Q291bnQSDAoEa2luZBgBIAEoCRISCgpwYWNrZXRzX2luGAIgASgEEhAKCGJ5dGVzX2luGAMgASgEEhMKC3BhY2tldHNfb3V0GAQgASgEEhEKCWJ5dGVzX291dBgFIAEoBCIqCglEcm9wQ291bnQSDgoGcmVhc29uGAEgASgJEg0KBWNvdW50GAIgASgEIr4BCghDb3VudGVycxIpCgdwYWNrZXRzGAEgAygLMhgucGVlcnN0ZXIudjEuUGFja2V0Q291bnQSJQoFZHJvcHMYAiADKAsyFi5wZWVyc3Rlci52MS5Ecm9wQ291bnQSGAoQc2VuZF9lcnJvcl9jb3VudBgDIAEoBBInChpyZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudBgEIAEoBEgAiAEBQh0KG19yZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudCI0CgdTZXR0aW5nEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAESDAoEdW5pdBgDIAEoCSIQCg5HZXROb2RlUmVxdWVzdCIyCg9HZXROb2RlUmVzcG9uc2USHwoEbm9kZRgBIAEoCzIRLnBlZXJzdGVyLnYxLk5vZGUi+AIKBE5vZGUSDAoEbmFtZRgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoCRIWCg5nb3NzaXBfYWRkcmVzcxgDIAEoCRISCgp1aV9hZGRyZXNzGAQgASgJEg8KB3ZlcnNpb24YBSABKAkSEAoIc3RyYXRlZ3kYBiABKAkSJgoIc2V0dGluZ3MYByADKAsyFC5wZWVyc3Rlci52MS5TZXR0aW5nEi4KCnN0YXJ0X3RpbWUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEicKCGNvdW50ZXJzGAkgASgLMhUucGVlcnN0ZXIudjEuQ291bnRlcnMSFAoMcmVzdW1lX3Rva2VuGAogASgJEhUKDW9sZGVzdF9vZmZzZXQYCyABKAQSKQoHc3RvcmFnZRgMIAEoCzIYLnBlZXJzdGVyLnYxLk5vZGVTdG9yYWdlEiUKB3NpZ25pbmcYDSABKAsyFC5wZWVyc3Rlci52MS5TaWduaW5nIjUKB1NpZ25pbmcSEgoKcHVibGljX2tleRgBIAEoCRIWCg5mb3JrZWRfb3JpZ2lucxgCIAMoCSJPCgtOb2RlU3RvcmFnZRIWCg5kYXRhX2RpcmVjdG9yeRgBIAEoCRIoCglzeW5jX21vZGUYAiABKA4yFS5wZWVyc3Rlci52MS5TeW5jTW9kZSKNAQoSU2VuZE1lc3NhZ2VSZXF1ZXN0EgwKBHRleHQYASABKAkSEwoLZGVzdGluYXRpb24YAiABKAkSEgoKcmVxdWVzdF9pZBgDIAEoCRIUCgxtaW5fcmVwbGljYXMYBCABKA0SKgoHdGltZW91dBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJHChNTZW5kTWVzc2FnZVJlc3BvbnNlEg4KBm9yaWdpbhgBIAEoCRIKCgJpZBgCIAEoDRIUCgxyZXN1bWVfdG9rZW4YAyABKAkifwoYQmF0Y2hTZW5kTWVzc2FnZXNSZXF1ZXN0Eg0KBXRleHRzGAEgAygJEhIKCnJlcXVlc3RfaWQYAiABKAkSFAoMbWluX3JlcGxpY2FzGAMgASgNEioKB3RpbWVvdXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iZAoZQmF0Y2hTZW5kTWVzc2FnZXNSZXNwb25zZRIOCgZvcmlnaW4YASABKAkSEAoIZmlyc3RfaWQYAiABKA0SDwoHbGFzdF9pZBgDIAEoDRIUCgxyZXN1bWVfdG9rZW4YBCABKAkiXQoNTWVzc2FnZUZpbHRlchIOCgZvcmlnaW4YASABKAkSJgoEa2luZBgCIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEhQKDGNvbnZlcnNhdGlvbhgDIAEoCSKvAQoTTGlzdE1lc3NhZ2VzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIqCgZmaWx0ZXIYAyABKAsyGi5wZWVyc3Rlci52MS5NZXNzYWdlRmlsdGVyEhQKDG5ld2VzdF9maXJzdBgEIAEoCBIvCgx3YWl0X3RpbWVvdXQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ihgEKFExpc3RNZXNzYWdlc1Jlc3BvbnNlEioKCG1lc3NhZ2VzGAEgAygLMhgucGVlcnN0ZXIudjEuTm9kZU1lc3NhZ2USFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEhQKDHJlc3VtZV90b2tlbhgDIAEoCRITCgtleHBsYW5hdGlvbhgEIAEoCSK6AQoSV2F0Y2hSdW1vcnNSZXF1ZXN0EhQKDHJlc3VtZV90b2tlbhgBIAEoCRIWCg5mcm9tX2JlZ2lubmluZxgCIAEoCBIqCgZmaWx0ZXIYAyABKAsyGi5wZWVyc3Rlci52MS5NZXNzYWdlRmlsdGVyEjQKEXByb2dyZXNzX2ludGVydmFsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDGFkdmFuY2VfdGltZRgFIAEoCCK/AQoTV2F0Y2hSdW1vcnNSZXNwb25zZRItCgpzdWJzY3JpYmVkGAEgASgLMhcucGVlcnN0ZXIudjEuU3Vic2NyaWJlZEgAEioKBWJhdGNoGAIgASgLMhkucGVlcnN0ZXIudjEuTWVzc2FnZUJhdGNoSAASLgoIcHJvZ3Jlc3MYAyABKAsyGi5wZWVyc3Rlci52MS5XYXRjaFByb2dyZXNzSAASFAoMcmVzdW1lX3Rva2VuGAQgASgJQgcKBWV2ZW50IjUKClN1YnNjcmliZWQSEQoJbG9nX3Jlc2V0GAEgASgIEhQKDHZpcnR1YWxfdGltZRgCIAEoCCI6CgxNZXNzYWdlQmF0Y2gSKgoIbWVzc2FnZXMYASADKAsyGC5wZWVyc3Rlci52MS5Ob2RlTWVzc2FnZSIPCg1XYXRjaFByb2dyZXNzIiEKDkFkZFBlZXJSZXF1ZXN0Eg8KB2FkZHJlc3MYASABKAkiMgoPQWRkUGVlclJlc3BvbnNlEh8KBHBlZXIYASABKAsyES5wZWVyc3Rlci52MS5QZWVyIiQKEVJlbW92ZVBlZXJSZXF1ZXN0Eg8KB2FkZHJlc3MYASABKAkiFAoSUmVtb3ZlUGVlclJlc3BvbnNlIjkKEExpc3RQZWVyc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiTgoRTGlzdFBlZXJzUmVzcG9uc2USIAoFcGVlcnMYASADKAsyES5wZWVyc3Rlci52MS5QZWVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSLOAQoEUGVlchIPCgdhZGRyZXNzGAEgASgJEhIKCmNvbmZpZ3VyZWQYAiABKAgSMwoPbGFzdF9oZWFyZF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgdkaWFsZWN0GAQgASgOMhgucGVlcnN0ZXIudjEuUGVlckRpYWxlY3QSDAoEbmFtZRgFIAEoCRIzCgxyZWFjaGFiaWxpdHkYBiABKA4yHS5wZWVyc3Rlci52MS5QZWVyUmVhY2hhYmlsaXR5IkkKElNlYXJjaEZpbGVzUmVxdWVzdBIQCghrZXl3b3JkcxgBIAMoCRIOCgZidWRnZXQYAiABKAQSEQoJc2VhcmNoX2lkGAMgASgNIqMBChNTZWFyY2hGaWxlc1Jlc3BvbnNlEi0KB3N0YXJ0ZWQYASABKAsyGi5wZWVyc3Rlci52MS5TZWFyY2hTdGFydGVkSAASKQoFZm91bmQYAiABKAsyGC5wZWVyc3Rlci52MS5TZWFyY2hNYXRjaEgAEikKBWVuZGVkGAMgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoRW5kZWRIAEIHCgVldmVudCIiCg1TZWFyY2hTdGFydGVkEhEKCXNlYXJjaF9pZBgBIAEoDSJlCgtTZWFyY2hNYXRjaBIRCglmaWxlX25hbWUYASABKAkSEAoIbWV0YWhhc2gYAiABKAkSDAoEbm9kZRgDIAEoCRIOCgZjaHVua3MYBCADKA0SEwoLY2h1bmtfY291bnQYBSABKAQiVQoLU2VhcmNoRW5kZWQSLAoGcmVhc29uGAEgASgOMhwucGVlcnN0ZXIudjEuU2VhcmNoRW5kUmVhc29uEhgKEGZ1bGxfbWF0Y2hfY291bnQYAiABKA0iKAoTQ2FuY2VsU2VhcmNoUmVxdWVzdBIRCglzZWFyY2hfaWQYASABKA0iFgoUQ2FuY2VsU2VhcmNoUmVzcG9uc2UiOgoRTGlzdFJvdXRlc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiUQoSTGlzdFJvdXRlc1Jlc3BvbnNlEiIKBnJvdXRlcxgBIAMoCzISLnBlZXJzdGVyLnYxLlJvdXRlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIWChRBbm5vdW5jZVJvdXRlUmVxdWVzdCIXChVBbm5vdW5jZVJvdXRlUmVzcG9uc2UiQAoFUm91dGUSEwoLZGVzdGluYXRpb24YASABKAkSEAoIbmV4dF9ob3AYAiABKAkSEAoIcnVtb3JfaWQYAyABKA0iTQoQU2hhcmVGaWxlUmVxdWVzdBIOCgRwYXRoGAEgASgJSAASDgoEbmFtZRgCIAEoCUgAEg4KBGRhdGEYAyABKAxIAEIJCgdjb250ZW50IjgKEVNoYXJlRmlsZVJlc3BvbnNlEiMKBGZpbGUYASABKAsyFS5wZWVyc3Rlci52MS5Ob2RlRmlsZSJvCghOb2RlRmlsZRIMCgRuYW1lGAEgASgJEhAKCG1ldGFoYXNoGAIgASgJEhIKCnNpemVfYnl0ZXMYAyABKAQSEwoLY2h1bmtfY291bnQYBCABKAQSGgoSc3RvcmVkX2NodW5rX2NvdW50GAUgASgEIjkKEExpc3RGaWxlc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkiUgoRTGlzdEZpbGVzUmVzcG9uc2USJAoFZmlsZXMYASADKAsyFS5wZWVyc3Rlci52MS5Ob2RlRmlsZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiRgoTRG93bmxvYWRGaWxlUmVxdWVzdBIQCghtZXRhaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEg8KB3NvdXJjZXMYAyADKAkiqgEKFERvd25sb2FkRmlsZVJlc3BvbnNlEi8KB3N0YXJ0ZWQYASABKAsyHC5wZWVyc3Rlci52MS5Eb3dubG9hZFN0YXJ0ZWRIABIxCghwcm9ncmVzcxgCIAEoCzIdLnBlZXJzdGVyLnYxLkRvd25sb2FkUHJvZ3Jlc3NIABIlCgRmaWxlGAMgASgLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGVIAEIHCgVldmVudCIfCg9Eb3dubG9hZFN0YXJ0ZWQSDAoEbmFtZRgBIAEoCSKjAQoQRG93bmxvYWRQcm9ncmVzcxIaChJzdG9yZWRfY2h1bmtfY291bnQYASABKAQSEwoLY2h1bmtfY291bnQYAiABKAQSFgoOcmVjZWl2ZWRfYnl0ZXMYAyABKAQSGAoQYnl0ZXNfcGVyX3NlY29uZBgEIAEoARIsCgdzb3VyY2VzGAUgAygLMhsucGVlcnN0ZXIudjEuRG93bmxvYWRTb3VyY2UiSQoORG93bmxvYWRTb3VyY2USDAoEbmFtZRgBIAEoCRITCgtibG9ja19jb3VudBgCIAEoBBIUCgx1bnJlc3BvbnNpdmUYAyABKAgiIwoPUmVhZEZpbGVSZXF1ZXN0EhAKCG1ldGFoYXNoGAEgASgJIiAKEFJlYWRGaWxlUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIpChVDYW5jZWxEb3dubG9hZFJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkiGAoWQ2FuY2VsRG93bmxvYWRSZXNwb25zZSIZChdHZXRWZXJzaW9uVmVjdG9yUmVxdWVzdCJTChhHZXRWZXJzaW9uVmVjdG9yUmVzcG9uc2USNwoOdmVyc2lvbl92ZWN0b3IYASADKAsyHy5wZWVyc3Rlci52MS5WZXJzaW9uVmVjdG9yRW50cnkieQoSQXdhaXRSdW1vcnNSZXF1ZXN0EjcKDnZlcnNpb25fdmVjdG9yGAEgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5EioKB3RpbWVvdXQYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTgoTQXdhaXRSdW1vcnNSZXNwb25zZRI3Cg52ZXJzaW9uX3ZlY3RvchgBIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeSI7ChJXYXRjaEV2ZW50c1JlcXVlc3QSJQoFa2luZHMYASADKA4yFi5wZWVyc3Rlci52MS5FdmVudEtpbmQilwEKE1dhdGNoRXZlbnRzUmVzcG9uc2USLQoKc3Vic2NyaWJlZBgBIAEoCzIXLnBlZXJzdGVyLnYxLlN1YnNjcmliZWRIABIoCgVldmVudBgCIAEoCzIXLnBlZXJzdGVyLnYxLlRyYWNlRXZlbnRIABIcChJtaXNzZWRfZXZlbnRfY291bnQYAyABKARIAEIJCgdwYXlsb2FkIuMDCgpUcmFjZUV2ZW50EiQKBGtpbmQYASABKA4yFi5wZWVyc3Rlci52MS5FdmVudEtpbmQSKAoEdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEcGVlchgDIAEoCRIOCgZvcmlnaW4YBCABKAkSCgoCaWQYBSABKA0SDAoEdGV4dBgGIAEoCRIQCghhY2NlcHRlZBgHIAEoCBINCgVoZWFkcxgIIAEoCBI3Cg52ZXJzaW9uX3ZlY3RvchgJIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeRIOCgZyZWFzb24YCiABKAkSEgoKc2l6ZV9ieXRlcxgLIAEoDRITCgtkZXN0aW5hdGlvbhgMIAEoCRIRCglob3BfbGltaXQYDSABKA0SEQoJZmlsZV9uYW1lGA4gASgJEhAKCG1ldGFoYXNoGA8gASgJEg0KBWNodW5rGBAgASgEEicKBWZvdW5kGBEgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoTWF0Y2gSEQoJc2VhcmNoX2lkGBIgASgNEjcKEXNlYXJjaF9lbmRfcmVhc29uGBMgASgOMhwucGVlcnN0ZXIudjEuU2VhcmNoRW5kUmVhc29uIhEKD1NodXRkb3duUmVxdWVzdCISChBTaHV0ZG93blJlc3BvbnNlKnYKC01lc3NhZ2VLaW5kEhwKGE1FU1NBR0VfS0lORF9VTlNQRUNJRklFRBAAEhYKEk1FU1NBR0VfS0lORF9SVU1PUhABEhcKE01FU1NBR0VfS0lORF9TSU1QTEUQAhIYChRNRVNTQUdFX0tJTkRfUFJJVkFURRADKlMKCFN5bmNNb2RlEhkKFVNZTkNfTU9ERV9VTlNQRUNJRklFRBAAEhQKEFNZTkNfTU9ERV9BTFdBWVMQARIWChJTWU5DX01PREVfSU5URVJWQUwQAip7CgtQZWVyRGlhbGVjdBIcChhQRUVSX0RJQUxFQ1RfVU5TUEVDSUZJRUQQABIXChNQRUVSX0RJQUxFQ1RfQ09VUlNFEAESGgoWUEVFUl9ESUFMRUNUX1JFRkVSRU5DRRACEhkKFVBFRVJfRElBTEVDVF9QRUVSU1RFUhADKpgBChBQZWVyUmVhY2hhYmlsaXR5EiEKHVBFRVJfUkVBQ0hBQklMSVRZX1VOU1BFQ0lGSUVEEAASHwobUEVFUl9SRUFDSEFCSUxJVFlfUkVBQ0hBQkxFEAESIQodUEVFUl9SRUFDSEFCSUxJVFlfVU5SRUFDSEFCTEUQAhIdChlQRUVSX1JFQUNIQUJJTElUWV9VTktOT1dOEAMqkgEKD1NlYXJjaEVuZFJlYXNvbhIhCh1TRUFSQ0hfRU5EX1JFQVNPTl9VTlNQRUNJRklFRBAAEhsKF1NFQVJDSF9FTkRfUkVBU09OX0ZPVU5EEAESHwobU0VBUkNIX0VORF9SRUFTT05fRVhIQVVTVEVEEAISHgoaU0VBUkNIX0VORF9SRUFTT05fQ0FOQ0VMRUQQAyr+BAoJRXZlbnRLaW5kEhoKFkVWRU5UX0tJTkRfVU5TUEVDSUZJRUQQABIVChFFVkVOVF9LSU5EX0NMSUVOVBABEhUKEUVWRU5UX0tJTkRfU0lNUExFEAISFAoQRVZFTlRfS0lORF9SVU1PUhADEhUKEUVWRU5UX0tJTkRfU1RBVFVTEAQSGAoURVZFTlRfS0lORF9NT05HRVJJTkcQBRITCg9FVkVOVF9LSU5EX0NPSU4QBhIWChJFVkVOVF9LSU5EX0lOX1NZTkMQBxIeChpFVkVOVF9LSU5EX1BFRVJfRElTQ09WRVJFRBAIEhsKF0VWRU5UX0tJTkRfUEVFUl9SRU1PVkVEEAkSGAoURVZFTlRfS0lORF9DT0xMSVNJT04QChIWChJFVkVOVF9LSU5EX0RST1BQRUQQCxIXChNFVkVOVF9LSU5EX1JFTEVBU0VEEAwSFAoQRVZFTlRfS0lORF9ST1VURRANEhYKEkVWRU5UX0tJTkRfUFJJVkFURRAOEhoKFkVWRU5UX0tJTkRfRE9XTkxPQURJTkcQDxIcChhFVkVOVF9LSU5EX1JFQ09OU1RSVUNURUQQEBIeChpFVkVOVF9LSU5EX0RPV05MT0FEX0ZBSUxFRBAREhQKEEVWRU5UX0tJTkRfRk9VTkQQEhIeChpFVkVOVF9LSU5EX1NFQVJDSF9GSU5JU0hFRBATEhsKF0VWRU5UX0tJTkRfU0VBUkNIX0VOREVEEBQSHAoYRVZFTlRfS0lORF9OQU1FX0NPTkZMSUNUEBUSFQoRRVZFTlRfS0lORF9GT1JLRUQQFhIbChdFVkVOVF9LSU5EX1JPVVRFX1JFUEFJUhAXMsoNCgtOb2RlU2VydmljZRJECgdHZXROb2RlEhsucGVlcnN0ZXIudjEuR2V0Tm9kZVJlcXVlc3QaHC5wZWVyc3Rlci52MS5HZXROb2RlUmVzcG9uc2USUAoLU2VuZE1lc3NhZ2USHy5wZWVyc3Rlci52MS5TZW5kTWVzc2FnZVJlcXVlc3QaIC5wZWVyc3Rlci52MS5TZW5kTWVzc2FnZVJlc3BvbnNlEmIKEUJhdGNoU2VuZE1lc3NhZ2VzEiUucGVlcnN0ZXIudjEuQmF0Y2hTZW5kTWVzc2FnZXNSZXF1ZXN0GiYucGVlcnN0ZXIudjEuQmF0Y2hTZW5kTWVzc2FnZXNSZXNwb25zZRJTCgxMaXN0TWVzc2FnZXMSIC5wZWVyc3Rlci52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0GiEucGVlcnN0ZXIudjEuTGlzdE1lc3NhZ2VzUmVzcG9uc2USUgoLV2F0Y2hSdW1vcnMSHy5wZWVyc3Rlci52MS5XYXRjaFJ1bW9yc1JlcXVlc3QaIC5wZWVyc3Rlci52MS5XYXRjaFJ1bW9yc1Jlc3BvbnNlMAESRAoHQWRkUGVlchIbLnBlZXJzdGVyLnYxLkFkZFBlZXJSZXF1ZXN0GhwucGVlcnN0ZXIudjEuQWRkUGVlclJlc3BvbnNlEk0KClJlbW92ZVBlZXISHi5wZWVyc3Rlci52MS5SZW1vdmVQZWVyUmVxdWVzdBofLnBlZXJzdGVyLnYxLlJlbW92ZVBlZXJSZXNwb25zZRJKCglMaXN0UGVlcnMSHS5wZWVyc3Rlci52MS5MaXN0UGVlcnNSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuTGlzdFBlZXJzUmVzcG9uc2USUgoLU2VhcmNoRmlsZXMSHy5wZWVyc3Rlci52MS5TZWFyY2hGaWxlc1JlcXVlc3QaIC5wZWVyc3Rlci52MS5TZWFyY2hGaWxlc1Jlc3BvbnNlMAESUwoMQ2FuY2VsU2VhcmNoEiAucGVlcnN0ZXIudjEuQ2FuY2VsU2VhcmNoUmVxdWVzdBohLnBlZXJzdGVyLnYxLkNhbmNlbFNlYXJjaFJlc3BvbnNlEk0KCkxpc3RSb3V0ZXMSHi5wZWVyc3Rlci52MS5MaXN0Um91dGVzUmVxdWVzdBofLnBlZXJzdGVyLnYxLkxpc3RSb3V0ZXNSZXNwb25zZRJWCg1Bbm5vdW5jZVJvdXRlEiEucGVlcnN0ZXIudjEuQW5ub3VuY2VSb3V0ZVJlcXVlc3QaIi5wZWVyc3Rlci52MS5Bbm5vdW5jZVJvdXRlUmVzcG9uc2USTAoJU2hhcmVGaWxlEh0ucGVlcnN0ZXIudjEuU2hhcmVGaWxlUmVxdWVzdBoeLnBlZXJzdGVyLnYxLlNoYXJlRmlsZVJlc3BvbnNlKAESSgoJTGlzdEZpbGVzEh0ucGVlcnN0ZXIudjEuTGlzdEZpbGVzUmVxdWVzdBoeLnBlZXJzdGVyLnYxLkxpc3RGaWxlc1Jlc3BvbnNlElUKDERvd25sb2FkRmlsZRIgLnBlZXJzdGVyLnYxLkRvd25sb2FkRmlsZVJlcXVlc3QaIS5wZWVyc3Rlci52MS5Eb3dubG9hZEZpbGVSZXNwb25zZTABEkkKCFJlYWRGaWxlEhwucGVlcnN0ZXIudjEuUmVhZEZpbGVSZXF1ZXN0Gh0ucGVlcnN0ZXIudjEuUmVhZEZpbGVSZXNwb25zZTABElkKDkNhbmNlbERvd25sb2FkEiIucGVlcnN0ZXIudjEuQ2FuY2VsRG93bmxvYWRSZXF1ZXN0GiMucGVlcnN0ZXIudjEuQ2FuY2VsRG93bmxvYWRSZXNwb25zZRJfChBHZXRWZXJzaW9uVmVjdG9yEiQucGVlcnN0ZXIudjEuR2V0VmVyc2lvblZlY3RvclJlcXVlc3QaJS5wZWVyc3Rlci52MS5HZXRWZXJzaW9uVmVjdG9yUmVzcG9uc2USUAoLQXdhaXRSdW1vcnMSHy5wZWVyc3Rlci52MS5Bd2FpdFJ1bW9yc1JlcXVlc3QaIC5wZWVyc3Rlci52MS5Bd2FpdFJ1bW9yc1Jlc3BvbnNlElIKC1dhdGNoRXZlbnRzEh8ucGVlcnN0ZXIudjEuV2F0Y2hFdmVudHNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuV2F0Y2hFdmVudHNSZXNwb25zZTABEkcKCFNodXRkb3duEhwucGVlcnN0ZXIudjEuU2h1dGRvd25SZXF1ZXN0Gh0ucGVlcnN0ZXIudjEuU2h1dGRvd25SZXNwb25zZUJSCg9jb20ucGVlcnN0ZXIudjFCCU5vZGVQcm90b1ABWjJnaXRodWIuY29tL3BlZXJzdGVyL3BlZXJzdGVyL2NsaWVudHMvZ28vcGVlcnN0ZXJ2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * A message that a node has accepted into its log.
@@ -626,6 +627,93 @@ export const SendMessageResponseSchema: GenMessage<SendMessageResponse> = /*@__P
   messageDesc(file_peerster_v1_node, 12);
 
 /**
+ * Request message for NodeService.BatchSendMessages.
+ *
+ * @generated from message peerster.v1.BatchSendMessagesRequest
+ */
+export type BatchSendMessagesRequest = Message<"peerster.v1.BatchSendMessagesRequest"> & {
+  /**
+   * Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB.
+   *
+   * @generated from field: repeated string texts = 1;
+   */
+  texts: string[];
+
+  /**
+   * Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
+   * texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
+   * node keeps for this method and SendMessage together.
+   *
+   * @generated from field: string request_id = 2;
+   */
+  requestId: string;
+
+  /**
+   * Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
+   * and its direct peers. If 0 or 1, the call does not wait for peers.
+   *
+   * @generated from field: uint32 min_replicas = 3;
+   */
+  minReplicas: number;
+
+  /**
+   * Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+   *
+   * @generated from field: google.protobuf.Duration timeout = 4;
+   */
+  timeout?: Duration | undefined;
+};
+
+/**
+ * Describes the message peerster.v1.BatchSendMessagesRequest.
+ * Use `create(BatchSendMessagesRequestSchema)` to create a new message.
+ */
+export const BatchSendMessagesRequestSchema: GenMessage<BatchSendMessagesRequest> = /*@__PURE__*/
+  messageDesc(file_peerster_v1_node, 13);
+
+/**
+ * Response message for NodeService.BatchSendMessages.
+ *
+ * @generated from message peerster.v1.BatchSendMessagesResponse
+ */
+export type BatchSendMessagesResponse = Message<"peerster.v1.BatchSendMessagesResponse"> & {
+  /**
+   * The name of the node that published the messages.
+   *
+   * @generated from field: string origin = 1;
+   */
+  origin: string;
+
+  /**
+   * The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode.
+   *
+   * @generated from field: uint32 first_id = 2;
+   */
+  firstId: number;
+
+  /**
+   * The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode.
+   *
+   * @generated from field: uint32 last_id = 3;
+   */
+  lastId: number;
+
+  /**
+   * An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages.
+   *
+   * @generated from field: string resume_token = 4;
+   */
+  resumeToken: string;
+};
+
+/**
+ * Describes the message peerster.v1.BatchSendMessagesResponse.
+ * Use `create(BatchSendMessagesResponseSchema)` to create a new message.
+ */
+export const BatchSendMessagesResponseSchema: GenMessage<BatchSendMessagesResponse> = /*@__PURE__*/
+  messageDesc(file_peerster_v1_node, 14);
+
+/**
  * Criteria for selecting messages. A message must match every field that is set.
  *
  * @generated from message peerster.v1.MessageFilter
@@ -659,7 +747,7 @@ export type MessageFilter = Message<"peerster.v1.MessageFilter"> & {
  * Use `create(MessageFilterSchema)` to create a new message.
  */
 export const MessageFilterSchema: GenMessage<MessageFilter> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 13);
+  messageDesc(file_peerster_v1_node, 15);
 
 /**
  * Request message for NodeService.ListMessages.
@@ -712,7 +800,7 @@ export type ListMessagesRequest = Message<"peerster.v1.ListMessagesRequest"> & {
  * Use `create(ListMessagesRequestSchema)` to create a new message.
  */
 export const ListMessagesRequestSchema: GenMessage<ListMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 14);
+  messageDesc(file_peerster_v1_node, 16);
 
 /**
  * Response message for NodeService.ListMessages.
@@ -757,7 +845,7 @@ export type ListMessagesResponse = Message<"peerster.v1.ListMessagesResponse"> &
  * Use `create(ListMessagesResponseSchema)` to create a new message.
  */
 export const ListMessagesResponseSchema: GenMessage<ListMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 15);
+  messageDesc(file_peerster_v1_node, 17);
 
 /**
  * Request message for NodeService.WatchRumors.
@@ -810,7 +898,7 @@ export type WatchRumorsRequest = Message<"peerster.v1.WatchRumorsRequest"> & {
  * Use `create(WatchRumorsRequestSchema)` to create a new message.
  */
 export const WatchRumorsRequestSchema: GenMessage<WatchRumorsRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 16);
+  messageDesc(file_peerster_v1_node, 18);
 
 /**
  * Response message for NodeService.WatchRumors.
@@ -863,7 +951,7 @@ export type WatchRumorsResponse = Message<"peerster.v1.WatchRumorsResponse"> & {
  * Use `create(WatchRumorsResponseSchema)` to create a new message.
  */
 export const WatchRumorsResponseSchema: GenMessage<WatchRumorsResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 17);
+  messageDesc(file_peerster_v1_node, 19);
 
 /**
  * The first response on a watch stream, which confirms that the watch is established.
@@ -893,7 +981,7 @@ export type Subscribed = Message<"peerster.v1.Subscribed"> & {
  * Use `create(SubscribedSchema)` to create a new message.
  */
 export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 18);
+  messageDesc(file_peerster_v1_node, 20);
 
 /**
  * A group of messages that is delivered in one WatchRumors response.
@@ -915,7 +1003,7 @@ export type MessageBatch = Message<"peerster.v1.MessageBatch"> & {
  * Use `create(MessageBatchSchema)` to create a new message.
  */
 export const MessageBatchSchema: GenMessage<MessageBatch> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 19);
+  messageDesc(file_peerster_v1_node, 21);
 
 /**
  * A heartbeat that WatchRumors sends while the stream is idle.
@@ -930,7 +1018,7 @@ export type WatchProgress = Message<"peerster.v1.WatchProgress"> & {
  * Use `create(WatchProgressSchema)` to create a new message.
  */
 export const WatchProgressSchema: GenMessage<WatchProgress> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 20);
+  messageDesc(file_peerster_v1_node, 22);
 
 /**
  * Request message for NodeService.AddPeer.
@@ -951,7 +1039,7 @@ export type AddPeerRequest = Message<"peerster.v1.AddPeerRequest"> & {
  * Use `create(AddPeerRequestSchema)` to create a new message.
  */
 export const AddPeerRequestSchema: GenMessage<AddPeerRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 21);
+  messageDesc(file_peerster_v1_node, 23);
 
 /**
  * Response message for NodeService.AddPeer.
@@ -972,7 +1060,7 @@ export type AddPeerResponse = Message<"peerster.v1.AddPeerResponse"> & {
  * Use `create(AddPeerResponseSchema)` to create a new message.
  */
 export const AddPeerResponseSchema: GenMessage<AddPeerResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 22);
+  messageDesc(file_peerster_v1_node, 24);
 
 /**
  * Request message for NodeService.RemovePeer.
@@ -993,7 +1081,7 @@ export type RemovePeerRequest = Message<"peerster.v1.RemovePeerRequest"> & {
  * Use `create(RemovePeerRequestSchema)` to create a new message.
  */
 export const RemovePeerRequestSchema: GenMessage<RemovePeerRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 23);
+  messageDesc(file_peerster_v1_node, 25);
 
 /**
  * Response message for NodeService.RemovePeer.
@@ -1008,7 +1096,7 @@ export type RemovePeerResponse = Message<"peerster.v1.RemovePeerResponse"> & {
  * Use `create(RemovePeerResponseSchema)` to create a new message.
  */
 export const RemovePeerResponseSchema: GenMessage<RemovePeerResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 24);
+  messageDesc(file_peerster_v1_node, 26);
 
 /**
  * Request message for NodeService.ListPeers.
@@ -1037,7 +1125,7 @@ export type ListPeersRequest = Message<"peerster.v1.ListPeersRequest"> & {
  * Use `create(ListPeersRequestSchema)` to create a new message.
  */
 export const ListPeersRequestSchema: GenMessage<ListPeersRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 25);
+  messageDesc(file_peerster_v1_node, 27);
 
 /**
  * Response message for NodeService.ListPeers.
@@ -1065,7 +1153,7 @@ export type ListPeersResponse = Message<"peerster.v1.ListPeersResponse"> & {
  * Use `create(ListPeersResponseSchema)` to create a new message.
  */
 export const ListPeersResponseSchema: GenMessage<ListPeersResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 26);
+  messageDesc(file_peerster_v1_node, 28);
 
 /**
  * A neighbor with which a node exchanges packets directly.
@@ -1122,7 +1210,7 @@ export type Peer = Message<"peerster.v1.Peer"> & {
  * Use `create(PeerSchema)` to create a new message.
  */
 export const PeerSchema: GenMessage<Peer> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 27);
+  messageDesc(file_peerster_v1_node, 29);
 
 /**
  * Request message for NodeService.SearchFiles.
@@ -1161,7 +1249,7 @@ export type SearchFilesRequest = Message<"peerster.v1.SearchFilesRequest"> & {
  * Use `create(SearchFilesRequestSchema)` to create a new message.
  */
 export const SearchFilesRequestSchema: GenMessage<SearchFilesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 28);
+  messageDesc(file_peerster_v1_node, 30);
 
 /**
  * Response message for NodeService.SearchFiles.
@@ -1207,7 +1295,7 @@ export type SearchFilesResponse = Message<"peerster.v1.SearchFilesResponse"> & {
  * Use `create(SearchFilesResponseSchema)` to create a new message.
  */
 export const SearchFilesResponseSchema: GenMessage<SearchFilesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 29);
+  messageDesc(file_peerster_v1_node, 31);
 
 /**
  * A notification that a file search has started.
@@ -1228,7 +1316,7 @@ export type SearchStarted = Message<"peerster.v1.SearchStarted"> & {
  * Use `create(SearchStartedSchema)` to create a new message.
  */
 export const SearchStartedSchema: GenMessage<SearchStarted> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 30);
+  messageDesc(file_peerster_v1_node, 32);
 
 /**
  * A search result that describes which chunks of a file are available on one node.
@@ -1277,7 +1365,7 @@ export type SearchMatch = Message<"peerster.v1.SearchMatch"> & {
  * Use `create(SearchMatchSchema)` to create a new message.
  */
 export const SearchMatchSchema: GenMessage<SearchMatch> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 31);
+  messageDesc(file_peerster_v1_node, 33);
 
 /**
  * The outcome of a file search.
@@ -1306,7 +1394,7 @@ export type SearchEnded = Message<"peerster.v1.SearchEnded"> & {
  * Use `create(SearchEndedSchema)` to create a new message.
  */
 export const SearchEndedSchema: GenMessage<SearchEnded> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 32);
+  messageDesc(file_peerster_v1_node, 34);
 
 /**
  * Request message for NodeService.CancelSearch.
@@ -1327,7 +1415,7 @@ export type CancelSearchRequest = Message<"peerster.v1.CancelSearchRequest"> & {
  * Use `create(CancelSearchRequestSchema)` to create a new message.
  */
 export const CancelSearchRequestSchema: GenMessage<CancelSearchRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 33);
+  messageDesc(file_peerster_v1_node, 35);
 
 /**
  * Response message for NodeService.CancelSearch.
@@ -1342,7 +1430,7 @@ export type CancelSearchResponse = Message<"peerster.v1.CancelSearchResponse"> &
  * Use `create(CancelSearchResponseSchema)` to create a new message.
  */
 export const CancelSearchResponseSchema: GenMessage<CancelSearchResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 34);
+  messageDesc(file_peerster_v1_node, 36);
 
 /**
  * Request message for NodeService.ListRoutes.
@@ -1371,7 +1459,7 @@ export type ListRoutesRequest = Message<"peerster.v1.ListRoutesRequest"> & {
  * Use `create(ListRoutesRequestSchema)` to create a new message.
  */
 export const ListRoutesRequestSchema: GenMessage<ListRoutesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 35);
+  messageDesc(file_peerster_v1_node, 37);
 
 /**
  * Response message for NodeService.ListRoutes.
@@ -1399,7 +1487,7 @@ export type ListRoutesResponse = Message<"peerster.v1.ListRoutesResponse"> & {
  * Use `create(ListRoutesResponseSchema)` to create a new message.
  */
 export const ListRoutesResponseSchema: GenMessage<ListRoutesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 36);
+  messageDesc(file_peerster_v1_node, 38);
 
 /**
  * Request message for NodeService.AnnounceRoute.
@@ -1414,7 +1502,7 @@ export type AnnounceRouteRequest = Message<"peerster.v1.AnnounceRouteRequest"> &
  * Use `create(AnnounceRouteRequestSchema)` to create a new message.
  */
 export const AnnounceRouteRequestSchema: GenMessage<AnnounceRouteRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 37);
+  messageDesc(file_peerster_v1_node, 39);
 
 /**
  * Response message for NodeService.AnnounceRoute.
@@ -1429,7 +1517,7 @@ export type AnnounceRouteResponse = Message<"peerster.v1.AnnounceRouteResponse">
  * Use `create(AnnounceRouteResponseSchema)` to create a new message.
  */
 export const AnnounceRouteResponseSchema: GenMessage<AnnounceRouteResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 38);
+  messageDesc(file_peerster_v1_node, 40);
 
 /**
  * An entry in a node's routing table.
@@ -1465,7 +1553,7 @@ export type Route = Message<"peerster.v1.Route"> & {
  * Use `create(RouteSchema)` to create a new message.
  */
 export const RouteSchema: GenMessage<Route> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 39);
+  messageDesc(file_peerster_v1_node, 41);
 
 /**
  * Request message for NodeService.ShareFile.
@@ -1513,7 +1601,7 @@ export type ShareFileRequest = Message<"peerster.v1.ShareFileRequest"> & {
  * Use `create(ShareFileRequestSchema)` to create a new message.
  */
 export const ShareFileRequestSchema: GenMessage<ShareFileRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 40);
+  messageDesc(file_peerster_v1_node, 42);
 
 /**
  * Response message for NodeService.ShareFile.
@@ -1534,7 +1622,7 @@ export type ShareFileResponse = Message<"peerster.v1.ShareFileResponse"> & {
  * Use `create(ShareFileResponseSchema)` to create a new message.
  */
 export const ShareFileResponseSchema: GenMessage<ShareFileResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 41);
+  messageDesc(file_peerster_v1_node, 43);
 
 /**
  * A file that a node has shared or downloaded, or is downloading.
@@ -1584,7 +1672,7 @@ export type NodeFile = Message<"peerster.v1.NodeFile"> & {
  * Use `create(NodeFileSchema)` to create a new message.
  */
 export const NodeFileSchema: GenMessage<NodeFile> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 42);
+  messageDesc(file_peerster_v1_node, 44);
 
 /**
  * Request message for NodeService.ListFiles.
@@ -1613,7 +1701,7 @@ export type ListFilesRequest = Message<"peerster.v1.ListFilesRequest"> & {
  * Use `create(ListFilesRequestSchema)` to create a new message.
  */
 export const ListFilesRequestSchema: GenMessage<ListFilesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 43);
+  messageDesc(file_peerster_v1_node, 45);
 
 /**
  * Response message for NodeService.ListFiles.
@@ -1641,7 +1729,7 @@ export type ListFilesResponse = Message<"peerster.v1.ListFilesResponse"> & {
  * Use `create(ListFilesResponseSchema)` to create a new message.
  */
 export const ListFilesResponseSchema: GenMessage<ListFilesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 44);
+  messageDesc(file_peerster_v1_node, 46);
 
 /**
  * Request message for NodeService.DownloadFile.
@@ -1677,7 +1765,7 @@ export type DownloadFileRequest = Message<"peerster.v1.DownloadFileRequest"> & {
  * Use `create(DownloadFileRequestSchema)` to create a new message.
  */
 export const DownloadFileRequestSchema: GenMessage<DownloadFileRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 45);
+  messageDesc(file_peerster_v1_node, 47);
 
 /**
  * Response message for NodeService.DownloadFile.
@@ -1722,7 +1810,7 @@ export type DownloadFileResponse = Message<"peerster.v1.DownloadFileResponse"> &
  * Use `create(DownloadFileResponseSchema)` to create a new message.
  */
 export const DownloadFileResponseSchema: GenMessage<DownloadFileResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 46);
+  messageDesc(file_peerster_v1_node, 48);
 
 /**
  * A notification that a download is in progress.
@@ -1743,7 +1831,7 @@ export type DownloadStarted = Message<"peerster.v1.DownloadStarted"> & {
  * Use `create(DownloadStartedSchema)` to create a new message.
  */
 export const DownloadStartedSchema: GenMessage<DownloadStarted> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 47);
+  messageDesc(file_peerster_v1_node, 49);
 
 /**
  * A snapshot of a download's progress.
@@ -1792,7 +1880,7 @@ export type DownloadProgress = Message<"peerster.v1.DownloadProgress"> & {
  * Use `create(DownloadProgressSchema)` to create a new message.
  */
 export const DownloadProgressSchema: GenMessage<DownloadProgress> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 48);
+  messageDesc(file_peerster_v1_node, 50);
 
 /**
  * A node from which a file is being downloaded.
@@ -1827,7 +1915,7 @@ export type DownloadSource = Message<"peerster.v1.DownloadSource"> & {
  * Use `create(DownloadSourceSchema)` to create a new message.
  */
 export const DownloadSourceSchema: GenMessage<DownloadSource> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 49);
+  messageDesc(file_peerster_v1_node, 51);
 
 /**
  * Request message for NodeService.ReadFile.
@@ -1848,7 +1936,7 @@ export type ReadFileRequest = Message<"peerster.v1.ReadFileRequest"> & {
  * Use `create(ReadFileRequestSchema)` to create a new message.
  */
 export const ReadFileRequestSchema: GenMessage<ReadFileRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 50);
+  messageDesc(file_peerster_v1_node, 52);
 
 /**
  * Response message for NodeService.ReadFile.
@@ -1869,7 +1957,7 @@ export type ReadFileResponse = Message<"peerster.v1.ReadFileResponse"> & {
  * Use `create(ReadFileResponseSchema)` to create a new message.
  */
 export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 51);
+  messageDesc(file_peerster_v1_node, 53);
 
 /**
  * Request message for NodeService.CancelDownload.
@@ -1890,7 +1978,7 @@ export type CancelDownloadRequest = Message<"peerster.v1.CancelDownloadRequest">
  * Use `create(CancelDownloadRequestSchema)` to create a new message.
  */
 export const CancelDownloadRequestSchema: GenMessage<CancelDownloadRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 52);
+  messageDesc(file_peerster_v1_node, 54);
 
 /**
  * Response message for NodeService.CancelDownload.
@@ -1905,7 +1993,7 @@ export type CancelDownloadResponse = Message<"peerster.v1.CancelDownloadResponse
  * Use `create(CancelDownloadResponseSchema)` to create a new message.
  */
 export const CancelDownloadResponseSchema: GenMessage<CancelDownloadResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 53);
+  messageDesc(file_peerster_v1_node, 55);
 
 /**
  * Request message for NodeService.GetVersionVector.
@@ -1920,7 +2008,7 @@ export type GetVersionVectorRequest = Message<"peerster.v1.GetVersionVectorReque
  * Use `create(GetVersionVectorRequestSchema)` to create a new message.
  */
 export const GetVersionVectorRequestSchema: GenMessage<GetVersionVectorRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 54);
+  messageDesc(file_peerster_v1_node, 56);
 
 /**
  * Response message for NodeService.GetVersionVector.
@@ -1941,7 +2029,7 @@ export type GetVersionVectorResponse = Message<"peerster.v1.GetVersionVectorResp
  * Use `create(GetVersionVectorResponseSchema)` to create a new message.
  */
 export const GetVersionVectorResponseSchema: GenMessage<GetVersionVectorResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 55);
+  messageDesc(file_peerster_v1_node, 57);
 
 /**
  * Request message for NodeService.AwaitRumors.
@@ -1970,7 +2058,7 @@ export type AwaitRumorsRequest = Message<"peerster.v1.AwaitRumorsRequest"> & {
  * Use `create(AwaitRumorsRequestSchema)` to create a new message.
  */
 export const AwaitRumorsRequestSchema: GenMessage<AwaitRumorsRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 56);
+  messageDesc(file_peerster_v1_node, 58);
 
 /**
  * Response message for NodeService.AwaitRumors.
@@ -1991,7 +2079,7 @@ export type AwaitRumorsResponse = Message<"peerster.v1.AwaitRumorsResponse"> & {
  * Use `create(AwaitRumorsResponseSchema)` to create a new message.
  */
 export const AwaitRumorsResponseSchema: GenMessage<AwaitRumorsResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 57);
+  messageDesc(file_peerster_v1_node, 59);
 
 /**
  * Request message for NodeService.WatchEvents.
@@ -2012,7 +2100,7 @@ export type WatchEventsRequest = Message<"peerster.v1.WatchEventsRequest"> & {
  * Use `create(WatchEventsRequestSchema)` to create a new message.
  */
 export const WatchEventsRequestSchema: GenMessage<WatchEventsRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 58);
+  messageDesc(file_peerster_v1_node, 60);
 
 /**
  * Response message for NodeService.WatchEvents.
@@ -2057,7 +2145,7 @@ export type WatchEventsResponse = Message<"peerster.v1.WatchEventsResponse"> & {
  * Use `create(WatchEventsResponseSchema)` to create a new message.
  */
 export const WatchEventsResponseSchema: GenMessage<WatchEventsResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 59);
+  messageDesc(file_peerster_v1_node, 61);
 
 /**
  * A protocol event in a node's trace. The event type determines which fields are set.
@@ -2205,7 +2293,7 @@ export type TraceEvent = Message<"peerster.v1.TraceEvent"> & {
  * Use `create(TraceEventSchema)` to create a new message.
  */
 export const TraceEventSchema: GenMessage<TraceEvent> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 60);
+  messageDesc(file_peerster_v1_node, 62);
 
 /**
  * Request message for NodeService.Shutdown.
@@ -2220,7 +2308,7 @@ export type ShutdownRequest = Message<"peerster.v1.ShutdownRequest"> & {
  * Use `create(ShutdownRequestSchema)` to create a new message.
  */
 export const ShutdownRequestSchema: GenMessage<ShutdownRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 61);
+  messageDesc(file_peerster_v1_node, 63);
 
 /**
  * Response message for NodeService.Shutdown.
@@ -2235,7 +2323,7 @@ export type ShutdownResponse = Message<"peerster.v1.ShutdownResponse"> & {
  * Use `create(ShutdownResponseSchema)` to create a new message.
  */
 export const ShutdownResponseSchema: GenMessage<ShutdownResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 62);
+  messageDesc(file_peerster_v1_node, 64);
 
 /**
  * The type of a message in a node's log.
@@ -2670,6 +2758,39 @@ export const NodeService: GenService<{
     methodKind: "unary";
     input: typeof SendMessageRequestSchema;
     output: typeof SendMessageResponseSchema;
+  },
+  /**
+   * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
+   * than SendMessage. To send a private message, use SendMessage.
+   *
+   * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
+   * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
+   * peers can lose part of a large batch.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
+   *   long, or `min_replicas` is greater than 1 in simple mode.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
+   *   that would have no ID.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
+   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+   *   `replicaCount`, and `id`, the ID of the last message.
+   * - UNKNOWN (WRITE_FAILED), with the metadata `index`: The request is a retry, and the node crashed while it was
+   *   writing the original batch. Only the messages before `index` were published. Send the remaining messages with a
+   *   new request ID.
+   * - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
+   *
+   * @generated from rpc peerster.v1.NodeService.BatchSendMessages
+   */
+  batchSendMessages: {
+    methodKind: "unary";
+    input: typeof BatchSendMessagesRequestSchema;
+    output: typeof BatchSendMessagesResponseSchema;
   },
   /**
    * Lists the messages in the node's log, oldest first by default.

@@ -1,0 +1,248 @@
+// The handlers of SendMessage and BatchSendMessages. Both publish a `Submission`, which SendMessage fills with a single
+// message.
+//
+// Invariant: a submission is published at a single instant, after every check that could reject one of its
+// messages. The messages therefore get consecutive IDs, and a rejected submission has no effect.
+
+import type { CallContext } from 'nice-grpc-common';
+import { fingerprint } from '../../core/hashing/fingerprint.js';
+import type { Node, PositionedEntry } from '../../core/node.js';
+import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
+import { validateMessageText } from '../../core/protocol/validation.js';
+import type {
+  BatchSendMessagesRequest,
+  BatchSendMessagesResponse,
+  SendMessageRequest,
+  SendMessageResponse,
+} from '../../gen/peerster/v1/node.js';
+import { awaitRoute } from '../../node/control/await-route.js';
+import { awaitChange, type WaitOptions } from '../../node/control/change-notifier.js';
+import type { NodeControl } from '../../node/control/node-control.js';
+import { apiError, type ErrorMessageBuilder } from '../api-error.js';
+import { IdempotencyCache } from '../server/idempotency-cache.js';
+import type { ServiceContext } from '../service-context.js';
+import { toWaitOptions } from './messages.js';
+
+/** The messages of one request. If `destination` is set, `texts` contains exactly one private message. */
+export interface Submission extends BatchSendMessagesRequest {
+  readonly destination: string;
+}
+
+/**
+ * Callback that is invoked when the messages of a request are published. It runs once, even if the request is retried
+ * or the response is never delivered.
+ */
+export type PublishListener = (submission: Submission) => void;
+
+/**
+ * Publishes the messages of API requests. Requests with the same request ID publish their messages only once. A call to
+ * a newly started node waits until the node can assign rumor IDs. If the node has a data directory, the call also waits
+ * until the messages have been persisted.
+ */
+export class MessageSender {
+  /** The response for the last message of each request, by request ID. */
+  private readonly responses = new IdempotencyCache<SendMessageResponse>();
+
+  constructor(
+    private readonly context: ServiceContext,
+    private readonly onPublish: PublishListener,
+  ) {
+    const origin = context.control.info.name;
+    for (const stored of context.control.storage?.responses() ?? []) {
+      const { requestId, id, position, index, count } = stored;
+      // Build each response lazily, because there may be thousands and each may require a disk read.
+      this.responses.restore(requestId, stored.fingerprint, async () => {
+        if (index + 1 < count) throw interruptedBatchError(index + 1, count);
+        return { origin, id, resumeToken: resumeTokenAfter(context, id, position) };
+      });
+    }
+  }
+
+  /**
+   * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, REQUEST_ID_REUSED,
+   * DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw TOO_FEW_PEERS or TIMED_OUT.
+   */
+  send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
+    return this.submit({ ...request, texts: [request.text] }, call);
+  }
+
+  /** Publishes all messages of a batch or none. Throws the errors of `send`, except for NO_ROUTE. */
+  async sendBatch(request: BatchSendMessagesRequest, call: CallContext): Promise<BatchSendMessagesResponse> {
+    validateBatch(request.texts);
+    const { origin, id, resumeToken } = await this.submit({ ...request, destination: '' }, call);
+    return { origin, firstId: id === 0 ? 0 : id - request.texts.length + 1, lastId: id, resumeToken };
+  }
+
+  /** Publishes a submission and returns the response for its last message. */
+  private submit(request: Submission, call: CallContext): Promise<SendMessageResponse> {
+    return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
+  }
+
+  /**
+   * Publishes a submission, unless it is a retry, and waits until `min_replicas` nodes have stored the last message.
+   * Nodes store the rumors of an origin in order, so these nodes also have the earlier messages.
+   */
+  private async sendReplicated(request: Submission, call: CallContext): Promise<SendMessageResponse> {
+    const { minReplicas, requestId } = request;
+    const wait = toWaitOptions(request, call);
+    checkMinReplicas(this.context.control, request);
+    if (!this.responses.has(requestId)) {
+      // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
+      // reuse an ID, and a neighbor that has the older message with that ID would be counted as a replica.
+      await this.awaitReplicas(0, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
+    }
+    const response = await this.publishOnce(request, call.signal);
+    await this.awaitReplicas(
+      response.id,
+      minReplicas,
+      (node) => node.replication.countReplicas(response.id) >= minReplicas - 1,
+      wait,
+    );
+    return response;
+  }
+
+  /**
+   * Asks the neighbors to store this node's rumor `id`, and waits until `isDone` returns true. If `id` is 0, the
+   * neighbors are only asked which rumors they have. Throws TIMED_OUT.
+   */
+  private async awaitReplicas(
+    id: number,
+    minReplicas: number,
+    isDone: (node: Node) => boolean,
+    wait: WaitOptions,
+  ): Promise<void> {
+    const { control, notifier } = this.context;
+    const cancelRequest = control.command((node) =>
+      node.replication.requestReplicas(id, id === 0 ? Number.POSITIVE_INFINITY : minReplicas - 1),
+    );
+    if (await awaitChange(control, notifier, () => control.query(isDone), wait).finally(cancelRequest)) return;
+    const replicaCount = id === 0 ? 0 : 1 + control.query((node) => node.replication.countReplicas(id));
+    const buildMessage: ErrorMessageBuilder = (term) =>
+      id === 0
+        ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${term('request_id')}`
+        : `${replicaCount} of ${minReplicas} nodes have stored the message so far; retry with the same ${term('request_id')} to keep waiting`;
+    throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(id) });
+  }
+
+  private publishOnce(submission: Submission, signal: AbortSignal): Promise<SendMessageResponse> {
+    const { texts, destination, requestId } = submission;
+    if (requestId === '') return this.publish(submission, signal);
+    // The separator is an unpaired surrogate, which a valid message cannot contain.
+    const text = texts.join('\uD800');
+    const content = destination === '' ? text : `${destination}\0${text}`;
+    // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the
+    // server's shutdown signal instead of the call's signal.
+    return this.responses.getOrRun(requestId, content, () =>
+      this.publish(submission, this.context.shutdownSignal, { requestId, fingerprint: fingerprint(content) }),
+    );
+  }
+
+  /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
+  private async publish(
+    submission: Submission,
+    signal: AbortSignal,
+    request?: { readonly requestId: string; readonly fingerprint: number },
+  ): Promise<SendMessageResponse> {
+    const { texts, destination } = submission;
+    const { control, resumeTokenAt } = this.context;
+    const { storage } = control;
+    await control.ready(signal);
+    if (destination !== '') await awaitRoute(control, { text: texts[0] as string, destination }, signal);
+    const publishAt = (node: Node, index: number): PositionedEntry => {
+      const text = texts[index] as string;
+      if (index === 0 && !node.simple) checkRemainingIds(node, texts.length);
+      const publish = (): PositionedEntry =>
+        destination === '' ? node.publish(text) : node.services.sendPrivate(text, destination);
+      if (storage === undefined || request === undefined) return publish();
+      return storage.withRequest({ ...request, index, count: texts.length }, publish);
+    };
+    // In real time, the batch must be one step, or a timer could publish a route rumor in the middle of it. Virtual
+    // time does not advance here, so each message can be its own step, as it is in a replay of the network.
+    const published = control.clock.isVirtual
+      ? texts.map((_, index) => control.command((node) => publishAt(node, index)))
+      : control.command((node) => texts.map((_, index) => publishAt(node, index)));
+    const { entry, position } = published.at(-1) as PositionedEntry;
+    this.onPublish(submission);
+    const response = { origin: entry.origin, id: entry.id, resumeToken: resumeTokenAt(position + 1) };
+    if (storage === undefined) return response;
+    const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
+    return respondOnceSaved().catch((error: unknown) => {
+      // The messages are published but not yet persisted, for example because the disk is full. A retry must wait for
+      // the write instead of publishing again.
+      if (request !== undefined) this.responses.restore(request.requestId, request.fingerprint, respondOnceSaved);
+      throw error;
+    });
+  }
+}
+
+/** Throws INVALID_REQUEST if a batch is empty or too large, and INVALID_TEXT or TEXT_TOO_LONG for an invalid text. */
+function validateBatch(texts: readonly string[]): void {
+  if (texts.length === 0) throw invalidRequest('the batch is empty; texts must contain at least one message');
+  if (texts.length > LIMITS.sendBatchMessages)
+    throw limitError(
+      'INVALID_REQUEST',
+      'sendBatchMessages',
+      `the batch has ${texts.length} messages (limit: ${LIMITS.sendBatchMessages}); split it into smaller batches`,
+    );
+  for (const [index, text] of texts.entries()) {
+    try {
+      validateMessageText(text);
+    } catch (error) {
+      throw withIndex(error as PeersterError, index);
+    }
+  }
+}
+
+/** Throws IDS_EXHAUSTED if the node has fewer than `count` rumor IDs left. The core checks a single message itself. */
+function checkRemainingIds(node: Node, count: number): void {
+  if (count === 1) return;
+  const remaining = Math.max(0, LIMITS.maxRumorId + 1 - node.nextId(node.name));
+  if (count <= remaining) return;
+  const message = `origin "${node.name}" would run out of rumor IDs; restart the node with a different name`;
+  throw withIndex(limitError('IDS_EXHAUSTED', 'maxRumorId', message), remaining);
+}
+
+/** Returns a copy of an error that names the offending message of a batch. */
+function withIndex({ code, message, metadata, limitName }: PeersterError, index: number): PeersterError {
+  const error = new PeersterError(code, `texts[${index}]: ${message}`, { ...metadata, index: String(index) });
+  return Object.assign(error, { limitName });
+}
+
+/** Returns the error for the retry of a batch of which only the first `stored` messages survived a crash. */
+function interruptedBatchError(stored: number, count: number): PeersterError {
+  return apiError(
+    'WRITE_FAILED',
+    (term) =>
+      `the node crashed while writing this batch and published only the first ${stored} of ${count} messages; send the remaining messages with a new ${term('request_id')}`,
+    { index: String(stored) },
+  );
+}
+
+/**
+ * Validates `min_replicas`. Throws TOO_FEW_PEERS if the node has too few neighbors, and INVALID_REQUEST for simple and
+ * private messages, which are not replicated.
+ */
+function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Submission): void {
+  const { simple, neighbors } = control.query((node) => node);
+  if (simple || destination !== '')
+    throw apiError(
+      'INVALID_REQUEST',
+      (term) =>
+        `${term('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
+    );
+  const peers = neighbors.length;
+  if (minReplicas <= peers + 1) return;
+  const buildMessage: ErrorMessageBuilder = (term) =>
+    `${term('min_replicas')} is ${minReplicas}, but the maximum is ${peers + 1} (this node and its neighbors); request fewer replicas, or add peers`;
+  throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(peers) });
+}
+
+/**
+ * Returns the resume token after a message that was sent before a restart. Salvaging a damaged log renumbers its
+ * entries, so if the message is no longer at `position`, the token points to the oldest entry instead.
+ */
+function resumeTokenAfter({ log, resumeTokenAt }: ServiceContext, id: number, position: number): string {
+  const isMoved = position >= log.next || (position >= log.oldest && log.at(position).id !== id);
+  return resumeTokenAt(isMoved ? log.oldest : position + 1);
+}

@@ -1,0 +1,129 @@
+// `peerster send --lines -`, which publishes each line of standard input as a message.
+//
+// The command sends the complete lines that have arrived, and reads more input only after the node has responded. A
+// slow pipe is therefore published line by line, a fast pipe in large batches, and memory use does not grow with the
+// input.
+
+import { PeersterError } from '../../../clients/typescript/src/errors.js';
+import { formatCount } from '../../core/format.js';
+import { LIMITS } from '../../core/protocol/limits.js';
+import { escapeName } from '../../core/protocol/names.js';
+import { BatchSendMessagesResponse } from '../../gen/peerster/v1/node.js';
+import { detectEncoding } from '../../testbed/scenario/decode-text.js';
+import { ErrorWithHint, type Io, openStandardInput } from '../io.js';
+import { formatJsonMessage } from '../output/format-values.js';
+import { type NodeClientFlags, withNodeConnection } from './node-client-parser.js';
+
+/** Size at which a batch is sent even if more lines are available. It is well below the size limit of a request. */
+const MAX_BATCH_BYTES = 1_048_576;
+
+/** Reasons of the errors after which the node has certainly not published the batch. */
+const REJECTIONS = new Set([
+  'INVALID_REQUEST',
+  'TOO_FEW_PEERS',
+  'IDS_EXHAUSTED',
+  'DISK_FAILED',
+  'UNSUPPORTED',
+  'UNKNOWN_NETWORK',
+  'UNKNOWN_NODE',
+  'UNAUTHENTICATED',
+  'MISSING_SCOPE',
+]);
+
+interface Batch {
+  readonly texts: string[];
+  /** Number of the input line that contains the last text, counting from 1. */
+  lastLine: number;
+}
+
+/**
+ * Publishes the non-empty lines of standard input in order. Prints a summary, or with --json the response to each
+ * batch.
+ *
+ * @throws ErrorWithHint that reports how many lines were published before the failure.
+ */
+export async function sendLines(flags: NodeClientFlags & { readonly minReplicas?: number }, io: Io): Promise<void> {
+  let [published, lastLine] = [0, 0];
+  let last: BatchSendMessagesResponse | undefined;
+  /** The batch whose call failed with an unknown outcome. */
+  let unconfirmed: Batch | undefined;
+  try {
+    await withNodeConnection(flags, async (node) => {
+      // Report a wrong address now, because the first line may not arrive for a long time.
+      await node.info();
+      for await (const batch of readBatches(openStandardInput(io, 'one message per line'))) {
+        last = await node.sendBatch(batch.texts, { minReplicas: flags.minReplicas }).catch((error: unknown) => {
+          if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;
+          throw error;
+        });
+        published += batch.texts.length;
+        lastLine = batch.lastLine;
+        if (flags.json) io.out(formatJsonMessage(BatchSendMessagesResponse, last));
+      }
+    });
+  } catch (error) {
+    const rest =
+      unconfirmed === undefined
+        ? `To continue, send the input from line ${lastLine + 1}.`
+        : `The input from line ${lastLine + 1} to line ${unconfirmed.lastLine} may also have been published; check with "peerster messages".`;
+    // Remove the advice to retry with a request ID, which --lines does not support.
+    const message = (error as Error).message.replace(/; [^;]*--request-id.*/, '');
+    throw new ErrorWithHint(message, `Published ${formatCount(published, 'line')}. ${rest}`);
+  }
+  if (flags.json) return;
+  const origin = last === undefined ? '' : ` from ${escapeName(last.origin)}`;
+  io.out(`published ${formatCount(published, 'line')}${origin}${last?.lastId ? `, up to rumor ${last.lastId}` : ''}\n`);
+}
+
+/**
+ * Groups the non-empty lines of the input into batches, without waiting for more input to fill a batch. If a line is
+ * too long, yields the lines before it and then throws.
+ */
+async function* readBatches(input: AsyncIterable<Uint8Array>): AsyncGenerator<Batch, void> {
+  let number = 0;
+  for await (const lines of readLines(input)) {
+    let batch: Batch = { texts: [], lastLine: 0 };
+    let batchBytes = 0;
+    for (const line of lines) {
+      number++;
+      const bytes = Buffer.byteLength(line);
+      if (bytes === 0) continue;
+      const isTooLong = bytes > LIMITS.messageBytes;
+      if (isTooLong || batch.texts.length === LIMITS.sendBatchMessages || batchBytes >= MAX_BATCH_BYTES) {
+        if (batch.texts.length > 0) yield batch;
+        [batch, batchBytes] = [{ texts: [], lastLine: 0 }, 0];
+      }
+      if (isTooLong) throw new Error(`line ${number} is too long (limit: ${LIMITS.messageBytes} bytes)`);
+      batch.texts.push(line);
+      batch.lastLine = number;
+      batchBytes += bytes;
+    }
+    if (batch.texts.length > 0) yield batch;
+  }
+}
+
+/**
+ * Yields the lines that each chunk of input completes, without their line endings. A line that is too long for a
+ * message is yielded before its end arrives, which bounds the buffer.
+ */
+async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<string[], void> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let partial = '';
+  for await (const chunk of input) {
+    decoder ??= new TextDecoder(detectEncoding(chunk), { fatal: true });
+    const lines = (partial + decode(decoder, chunk)).split(/\r?\n/);
+    // Allow one extra character for the first half of a CRLF.
+    partial = (lines.at(-1) as string).length > LIMITS.messageBytes + 1 ? '' : (lines.pop() as string);
+    yield lines;
+  }
+  if (decoder !== undefined) yield [partial + decode(decoder)];
+}
+
+/** Decodes the next chunk of input. Without a chunk, checks that the input does not end within a character. */
+function decode(decoder: InstanceType<typeof TextDecoder>, chunk?: Uint8Array): string {
+  try {
+    return decoder.decode(chunk, { stream: chunk !== undefined });
+  } catch {
+    throw new Error('standard input is not valid text; convert it to UTF-8');
+  }
+}
