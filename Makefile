@@ -56,7 +56,7 @@ bench: dev-packages build ## Run the benchmarks and update docs/studies/benchmar
 	@node bench/run.mjs $(ARGS)
 
 .PHONY: bench-check
-bench-check: dev-packages build ## Run the benchmarks and fail if a result misses its threshold
+bench-check: dev-packages build ## Run the benchmarks and fail if a result misses its regression guard
 	@node bench/run.mjs --check $(ARGS)
 
 .PHONY: verify

@@ -1,58 +1,72 @@
-// Entry point of `make bench` and `make bench-check`. Runs the selected measurements, prints their tables and stores
-// the results. run.mjs bundles and starts this file.
+// Entry point of `make bench` and `make bench-check`. run.mjs bundles and starts this file.
+//
+// Both commands run the selected measurements and print each result beside its guard. `make bench` also saves the
+// results and regenerates the benchmark page. `make bench-check` writes nothing and fails if a guard is missed.
 
 import { parseArgs } from 'node:util';
-import { describe, type Section, writeDocs, writeJson } from './harness/report.js';
-import { type RowResult, resultsOf } from './harness/results.js';
+import type { Measurement } from './harness/measurement.js';
+import { writePage } from './harness/report.js';
+import { hasFailed, loadResults, type Results, rowResultsOf, saveResults, summarize } from './harness/results.js';
 import { runRounds } from './harness/rounds.js';
 import { formatTable } from './harness/table.js';
 import { MEASUREMENTS } from './measurements/all.js';
+import { THRESHOLDS } from './thresholds.js';
 
 const { values } = parseArgs({
   options: {
     check: { type: 'boolean', default: false },
     only: { type: 'string' },
     reps: { type: 'string' },
-    write: { type: 'boolean', default: false },
+    saved: { type: 'boolean', default: false },
   },
 });
 const names = values.only?.split(',');
 const unknown = names?.find((name) => !MEASUREMENTS.some((each) => each.name === name));
-if (unknown !== undefined) {
-  console.error(`invalid --only value "${unknown}": must be one of ${MEASUREMENTS.map(({ name }) => name).join(', ')}`);
-  process.exit(2);
-}
-if (values.reps !== undefined && !/^[1-9]\d*$/.test(values.reps)) {
-  console.error(`invalid --reps value "${values.reps}": must be a positive integer`);
-  process.exit(2);
-}
+if (unknown !== undefined)
+  exitWithUsageError(
+    `invalid --only value "${unknown}": must be one of ${MEASUREMENTS.map(({ name }) => name).join(', ')}`,
+  );
+if (values.reps !== undefined && !/^[1-9]\d*$/.test(values.reps))
+  exitWithUsageError(`invalid --reps value "${values.reps}": must be a positive integer`);
+const rowIds = new Set(MEASUREMENTS.flatMap(({ rows }) => rows.map(({ id }) => id)));
+const unusedGuard = Object.keys(THRESHOLDS).find((id) => !rowIds.has(id));
+if (unusedGuard !== undefined)
+  exitWithUsageError(`bench/thresholds.ts: no measurement has the row "${unusedGuard}"; rename or remove its guard`);
 
-const sections: Section[] = [];
-for (const measurement of MEASUREMENTS) {
-  if (names?.includes(measurement.name) === false) continue;
-  const { name, description: about } = measurement;
-  const skipReason = measurement.checkPrerequisites?.();
-  if (skipReason !== undefined) {
-    console.error(`${name}: skipped because ${skipReason}`);
-    continue;
+const selected = MEASUREMENTS.filter(({ name, isOptIn }) => names?.includes(name) ?? !isOptIn);
+const results: Results = values.check && !values.saved ? {} : loadResults();
+/** Names of the measurements that could not run. */
+const incomplete: string[] = [];
+for (const measurement of selected) {
+  try {
+    if (!values.saved) await measure(measurement);
+    const rows = rowResultsOf([measurement], results);
+    if (rows.length === 0) throw new Error('no results are saved; run `make bench`');
+    console.log(`\n${measurement.name}: ${measurement.description}.\n\n${formatTable(rows, 'id')}\n`);
+  } catch (error) {
+    console.error(`${measurement.name}: ${error instanceof Error ? error.message : String(error)}`);
+    incomplete.push(measurement.name);
   }
-  const repetitions = values.reps === undefined ? measurement.repetitions : Number(values.reps);
-  const results = resultsOf(measurement, await runRounds(measurement, repetitions, (line) => console.error(line)));
-  const section = { name, about, repetitions, results };
-  sections.push(section);
-  console.log(`\n${name}: ${describe(section)}\n\n${formatTable(results)}\n`);
 }
-console.log(`JSON: ${writeJson(sections)}`);
-// Only a complete run with the default options updates the documentation, unless --write is given.
-if (values.write || (names === undefined && values.reps === undefined && !values.check)) writeDocs(sections);
+if (!values.check) console.log(`Wrote ${writePage(results)}.`);
 
-const failed = sections
-  .flatMap(({ results }) => results)
-  .filter(({ verdict }) => verdict === 'missed' || verdict === 'invalid');
-for (const each of failed) console.log(describeFailure(each));
-process.exit(values.check && failed.length > 0 ? 1 : 0);
+const failed = rowResultsOf(selected, results).filter(hasFailed);
+if (failed.length > 0) console.log(`Failed guards:\n\n${formatTable(failed, 'id')}\n`);
+if (incomplete.length > 0) console.log(`Could not run: ${incomplete.join(', ')}`);
+process.exit(incomplete.length > 0 || (values.check && failed.length > 0) ? 1 : 0);
 
-function describeFailure({ id, about, verdict, median, threshold }: RowResult): string {
-  if (verdict === 'invalid') return `invalid: ${id} (${about}): the kernel dropped datagrams in every attempt`;
-  return `missed: ${id} (${about}): median ${median}, threshold ${JSON.stringify(threshold)}`;
+/** Runs a measurement and adds it to `results`. Saves immediately, so that an interrupted run keeps its results. */
+async function measure(measurement: Measurement): Promise<void> {
+  const unmetPrerequisite = measurement.checkPrerequisites?.();
+  if (unmetPrerequisite !== undefined) throw new Error(unmetPrerequisite);
+  const startedAt = performance.now();
+  const rounds = await runRounds(measurement, Number(values.reps ?? measurement.repetitions), console.error);
+  console.error(`${measurement.name}: took ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+  results[measurement.name] = summarize(measurement, rounds);
+  if (!values.check) saveResults(results);
+}
+
+function exitWithUsageError(message: string): never {
+  console.error(message);
+  process.exit(2);
 }

@@ -1,5 +1,5 @@
 # Spreads one rumor among a million emulated nodes.
-# Used by `make figures FIGURE=million-nodes` and `make bench ARGS=--only=million`.
+# Used by `make figures FIGURE=million-nodes` and, with fewer nodes, by the `emulated` benchmark.
 nodes: 1000000
 topology: regular:8
 links: { delay: 10-100 ms }

@@ -15,21 +15,15 @@ export interface ServerKind {
 export interface Calls {
   readonly inFlight: number;
   readonly ms: number;
-  /** Whether to use JSON over HTTP instead of gRPC. */
-  readonly http?: boolean;
-  /** Number of nodes that must store each message before the call returns. */
-  readonly minReplicas?: number;
   /** Number of messages per call. If set, the client calls BatchSendMessages. */
   readonly batchSize?: number;
 }
 
-/** Running totals for one server under one load. `drainMilliseconds` is a maximum rather than a sum. */
+/** Running totals for one server under one load. */
 export class CallTally {
   calls = 0;
   seconds = 0;
   microseconds = 0;
-  drainMilliseconds = 0;
-  missing = 0;
 }
 
 /** A server in its own process, together with the client process that calls it. */
@@ -45,16 +39,13 @@ class MeasuredServer {
     await this.runSlice(WARM_UP, new CallTally());
   }
 
-  /** Applies the load once, waits until all nodes have the messages, and adds the results to `tally`. */
+  /** Applies the load once and adds the results to `tally`. */
   async runSlice(calls: Calls, tally: CallTally): Promise<void> {
     const before = await this.cpu();
     const done = await this.client.call<Metrics>('send', { name: this.name, ...calls });
-    const { milliseconds, missing } = await this.worker.call<Metrics>('drain');
     tally.calls += done['calls'] as number;
     tally.seconds += done['seconds'] as number;
     tally.microseconds += (await this.cpu()) - before;
-    tally.drainMilliseconds = Math.max(tally.drainMilliseconds, milliseconds as number);
-    tally.missing += missing as number;
   }
 
   private async cpu(): Promise<number> {

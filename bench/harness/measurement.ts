@@ -33,6 +33,8 @@ export interface Measurement {
   readonly name: string;
   readonly description: string;
   readonly repetitions: number;
+  /** Set if the measurement is slow and runs only when `--only` names it. */
+  readonly isOptIn?: true;
   /** Returns the reason why the measurement cannot run on this machine, or undefined if it can run. */
   readonly checkPrerequisites?: () => string | undefined;
   readonly jobs: readonly Job[];
@@ -54,34 +56,6 @@ export function metricRow(
   [job, name]: readonly [job: string, name: string],
 ): Row {
   return { id, description, unit, value: (round) => readMetric(round, job, name) };
-}
-
-/**
- * Job name suffixes for the three passes of a short job. Short jobs run three times per round because the speed of a
- * shared machine can change by 50% from one second to the next.
- */
-const PASS_SUFFIXES = ['', '.2', '.3'];
-
-/** Repeats a sequence of jobs three times. Rows that show a single metric use the first pass. */
-export function interleave(...jobs: readonly Job[]): Job[] {
-  return PASS_SUFFIXES.flatMap((suffix) => jobs.map((job) => ({ ...job, name: job.name + suffix })));
-}
-
-/** Like `ratioRow`, but divides the sums over all passes of jobs created with `interleave`. */
-export function interleavedRatioRow(
-  id: string,
-  description: string,
-  name: string,
-  [job, baseline]: readonly [job: string, baseline: string],
-): Row {
-  const sum = (round: Round, jobName: string): number =>
-    PASS_SUFFIXES.reduce((all, suffix) => all + readMetric(round, jobName + suffix, name), 0);
-  return {
-    id,
-    description: `${description} (three passes)`,
-    unit: '×',
-    value: (round) => sum(round, job) / sum(round, baseline),
-  };
 }
 
 /** Returns a row that divides a job's metric by the same metric of a baseline job. */

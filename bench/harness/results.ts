@@ -1,46 +1,76 @@
-// Summarizes the rounds of a measurement and compares each median with its threshold.
+// Summarizes the rounds of a measurement, stores the summaries, and compares them with the regression guards.
 
-import { type Threshold, thresholdOf } from '../thresholds.js';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { cpus } from 'node:os';
+import { THRESHOLDS, type Threshold } from '../thresholds.js';
 import { type Distribution, distribution } from './distribution.js';
 import type { Measurement, Round, Row } from './measurement.js';
 import type { Rounds } from './rounds.js';
 
-export interface RowResult extends Distribution {
-  readonly id: string;
-  readonly about: string;
-  readonly unit: string;
-  /** The row's value in each round. */
-  readonly values: readonly number[];
+const RESULTS_PATH = 'bench/results.json';
+
+interface RowSummary extends Distribution {
+  /** Set if the row depends on a job during which the kernel dropped datagrams on every attempt. */
+  readonly isInvalid?: true;
+}
+
+interface Summary {
+  /** The hardware, the Node.js version and the date. */
+  readonly environment: string;
+  /** Summaries by row ID. */
+  readonly rows: Readonly<Record<string, RowSummary>>;
+}
+
+/** Summaries by measurement name. They contain no labels or limits, so both can change without measuring again. */
+export type Results = Record<string, Summary>;
+
+export interface RowResult extends Omit<Row, 'value'>, Distribution {
   readonly threshold: Threshold | undefined;
-  /**
-   * Whether the median meets the threshold. The verdict is `informational` if the row has no threshold. It is `invalid`
-   * if the row depends on a job during which the kernel dropped datagrams on every attempt.
-   */
+  /** Whether the median meets the threshold. The verdict is `informational` if the row has no threshold. */
   readonly verdict: 'ok' | 'missed' | 'invalid' | 'informational';
 }
 
-export function resultsOf({ rows }: Measurement, { rounds, invalidJobs }: Rounds): RowResult[] {
-  return rows.map((row) => {
-    const values = rounds.map((round) => row.value(round));
-    const threshold = thresholdOf(row.id);
-    const summary = distribution(values);
-    const isInvalid = jobsReadBy(row, rounds[0] as Round).some((job) => invalidJobs.has(job));
-    const verdict = isInvalid
-      ? 'invalid'
-      : threshold === undefined
-        ? 'informational'
-        : meetsThreshold(threshold, summary.median)
-          ? 'ok'
-          : 'missed';
-    return { id: row.id, about: row.description, unit: row.unit, values, threshold, ...summary, verdict };
-  });
+export function loadResults(): Results {
+  return JSON.parse(readFileSync(RESULTS_PATH, 'utf8')) as Results;
 }
 
-export function meetsThreshold(
-  { atLeast = Number.NEGATIVE_INFINITY, atMost = Number.POSITIVE_INFINITY }: Threshold,
-  value: number,
-): boolean {
-  return value >= atLeast && value <= atMost;
+export function saveResults(results: Results): void {
+  const round = (_key: string, value: unknown) => (typeof value === 'number' ? Number(value.toPrecision(4)) : value);
+  writeFileSync(RESULTS_PATH, `${JSON.stringify(results, round, 2)}\n`);
+}
+
+export function summarize({ rows }: Measurement, { rounds, invalidJobs }: Rounds): Summary {
+  const summarizeRow = (row: Row): RowSummary => ({
+    ...distribution(rounds.map((round) => row.value(round))),
+    ...(jobsReadBy(row, rounds[0] as Round).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
+  });
+  const date = new Date().toISOString().slice(0, 10);
+  return {
+    environment: `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${process.version}, ${date}`,
+    rows: Object.fromEntries(rows.map((row) => [row.id, summarizeRow(row)])),
+  };
+}
+
+/** Returns the rows of the measurements with their values and verdicts. Omits rows that have not been measured. */
+export function rowResultsOf(measurements: readonly Measurement[], results: Results): RowResult[] {
+  return measurements.flatMap(({ name, rows }) =>
+    rows.flatMap(({ id, description, unit }) => {
+      const summary = results[name]?.rows[id];
+      if (summary === undefined) return [];
+      const threshold = THRESHOLDS[id];
+      return { id, description, unit, ...summary, threshold, verdict: verdictOf(summary, threshold) };
+    }),
+  );
+}
+
+export function hasFailed({ verdict }: RowResult): boolean {
+  return verdict === 'missed' || verdict === 'invalid';
+}
+
+function verdictOf({ median, isInvalid }: RowSummary, threshold: Threshold | undefined): RowResult['verdict'] {
+  if (threshold === undefined) return 'informational';
+  if (isInvalid) return 'invalid';
+  return ('atLeast' in threshold ? median >= threshold.atLeast : median <= threshold.atMost) ? 'ok' : 'missed';
 }
 
 /** Returns the names of the jobs that a row uses. Rows do not declare their jobs, so a proxy records the reads. */

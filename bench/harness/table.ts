@@ -3,16 +3,20 @@
 import { formatNumber } from '../../src/core/format.js';
 import type { RowResult } from './results.js';
 
-/** Formats the results as a Markdown table whose columns also line up in plain text. */
-export function formatTable(results: readonly RowResult[]): string {
+/**
+ * Formats the results as a Markdown table whose columns also line up in plain text.
+ *
+ * @param label The field that names each row. The ID is the row's key in thresholds.ts.
+ */
+export function formatTable(results: readonly RowResult[], label: 'id' | 'description'): string {
   const rows = results.map((result) => [
-    result.about,
+    result[label],
     withUnit(result.median, result.unit),
-    `${formatNumber(result.min)}..${formatNumber(result.max)}`,
+    `${formatNumber(result.min)} to ${formatNumber(result.max)}`,
     formatThreshold(result),
     result.verdict === 'informational' ? '' : result.verdict,
   ]);
-  return alignTable([['metric', 'median', 'min..max', 'threshold', ''], ...rows]);
+  return alignTable([['Metric', 'Median', 'Range', 'Guard', 'Status'], ...rows]);
 }
 
 function alignTable(rows: readonly string[][]): string {
@@ -27,10 +31,9 @@ function alignTable(rows: readonly string[][]): string {
 
 function formatThreshold({ threshold, unit }: RowResult): string {
   if (threshold === undefined) return '';
-  const { atLeast, atMost } = threshold;
-  return atLeast === undefined
-    ? `≤ ${withUnit(atMost as number, unit, String)}`
-    : `≥ ${withUnit(atLeast, unit, String)}`;
+  return 'atLeast' in threshold
+    ? `≥ ${withUnit(threshold.atLeast, unit, String)}`
+    : `≤ ${withUnit(threshold.atMost, unit, String)}`;
 }
 
 function withUnit(value: number, unit: string, write: (value: number) => string = formatNumber): string {

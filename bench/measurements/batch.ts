@@ -5,8 +5,8 @@ import { withDirectory, withWorkers } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 
 const BATCH_SIZE = 100;
-const IN_FLIGHT = [1, 16] as const;
-const [PASSES, SLICE_MS, WARM_UP_MS] = [4, 300, 1_500];
+const IN_FLIGHT = 16;
+const [PASSES, SLICE_MS, WARM_UP_MS] = [3, 300, 1_000];
 
 /** Starts a node with the given flags and alternates between single messages and batches. */
 function run(...flags: readonly string[]): Promise<Metrics> {
@@ -14,27 +14,21 @@ function run(...flags: readonly string[]): Promise<Metrics> {
     const client = start('call');
     const node = await startNode(...flags);
     /** Applies a load for one time slice and returns the number of messages per second. */
-    const measure = async (inFlight: number, ms: number, batchSize?: number): Promise<number> => {
-      const load = { name: 'node', inFlight, ms, batchSize };
+    const measure = async (ms: number, batchSize?: number): Promise<number> => {
+      const load = { name: 'node', inFlight: IN_FLIGHT, ms, batchSize };
       const { calls, seconds } = await client.call<{ calls: number; seconds: number }>('send', load);
       return (calls * (batchSize ?? 1)) / seconds;
     };
     try {
       await client.call('connect', { name: 'node', address: `127.0.0.1:${node.uiPort}` });
-      await measure(16, WARM_UP_MS);
-      await measure(16, WARM_UP_MS, BATCH_SIZE);
-      const metrics: Record<string, number> = {};
-      for (const inFlight of IN_FLIGHT) {
-        let [single, batched] = [0, 0];
-        for (let pass = 0; pass < PASSES; pass++) {
-          single += (await measure(inFlight, SLICE_MS)) / PASSES;
-          batched += (await measure(inFlight, SLICE_MS, BATCH_SIZE)) / PASSES;
-        }
-        metrics[`${inFlight}.single`] = single;
-        metrics[`${inFlight}.rate`] = batched;
-        metrics[`${inFlight}.ratio`] = batched / single;
+      await measure(WARM_UP_MS);
+      await measure(WARM_UP_MS, BATCH_SIZE);
+      let [single, batched] = [0, 0];
+      for (let pass = 0; pass < PASSES; pass++) {
+        single += (await measure(SLICE_MS)) / PASSES;
+        batched += (await measure(SLICE_MS, BATCH_SIZE)) / PASSES;
       }
-      return metrics;
+      return { rate: batched, ratio: batched / single };
     } finally {
       await node.stop();
     }
@@ -49,20 +43,11 @@ export const batch: Measurement = {
     { name: 'memory', hasNoDatagrams: true, run: () => run() },
     { name: 'disk', hasNoDatagrams: true, run: () => withDirectory((directory) => run(`-data=${directory}`)) },
   ],
-  rows: ['memory', 'disk'].flatMap((job) =>
-    IN_FLIGHT.flatMap((inFlight) => {
-      const row = (metric: string, description: string, unit: string) =>
-        metricRow(
-          `batch.${job}.${inFlight}.${metric}`,
-          `${job === 'disk' ? 'on disk' : 'in memory'}, ${inFlight} in flight: ${description}`,
-          unit,
-          [job, `${inFlight}.${metric}`],
-        );
-      return [
-        row('ratio', 'message rate of batches ÷ SendMessage', '×'),
-        row('rate', 'message rate of batches', '/s'),
-        row('single', 'message rate of SendMessage', '/s'),
-      ];
-    }),
-  ),
+  rows: Object.entries({ memory: 'in-memory log', disk: 'on-disk log' }).flatMap(([job, log]) => [
+    metricRow(`batch.${job}.ratio`, `Batches of ${BATCH_SIZE}, ${log}: message rate ÷ SendMessage`, '×', [
+      job,
+      'ratio',
+    ]),
+    metricRow(`batch.${job}.rate`, `Batches of ${BATCH_SIZE}, ${log}: messages`, '/s', [job, 'rate']),
+  ]),
 };

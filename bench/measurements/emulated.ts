@@ -1,91 +1,63 @@
-// Measures the event rate and memory use of the emulated engine against a minimal discrete-event loop.
+// Measures the CPU time and live heap of the emulator against a flat model of rumor mongering.
 
-import {
-  interleave,
-  interleavedRatioRow,
-  type Job,
-  type Measurement,
-  type Metrics,
-  metricRow,
-  type Row,
-  ratioRow,
-} from '../harness/measurement.js';
+import { type Job, type Measurement, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
-const SIZES = [10_000, 100_000];
-const PACKET_MODES = { objects: false, encoded: true } as const;
-type PacketMode = keyof typeof PACKET_MODES;
-/** Networks that spread many rumors. Their measured time includes the setup. */
-const MANY_RUMOR_NETWORKS = [
-  { nodes: 1_000, rumors: 60 },
-  { nodes: 10_000, rumors: 60 },
-];
+const NODES = 20_000;
+const ONE_RUMOR = { from: 'n1', once: 0 };
 
-const emulate = (method: 'warm' | 'cold' | 'small', params: object): Promise<Metrics> =>
-  callOnce('emulated', method, params);
+/** Each workload overrides keys of bench/million.yaml. */
+const WORKLOADS = {
+  mongering: {
+    description: 'one rumor, mongering',
+    keys: { nodes: NODES, strategy: 'mongering', workload: ONE_RUMOR },
+  },
+  tree: { description: 'one rumor, tree', keys: { nodes: NODES, strategy: 'tree', workload: ONE_RUMOR } },
+  'many-rumors': {
+    description: '60 rumors, tree',
+    keys: {
+      nodes: 400,
+      strategy: 'tree',
+      workload: Array.from({ length: 60 }, (_, index) => ({ from: `n${index + 1}`, once: `${index} ms` })),
+    },
+  },
+};
 
-/** The baseline runs again for each network size, because the machine's speed changes over time. */
-const jobs: readonly Job[] = [
-  ...SIZES.flatMap((nodes): Job[] => [
-    { name: `loop.${nodes}`, run: () => callOnce('event-loop', 'run', { nodes }) },
-    ...(Object.keys(PACKET_MODES) as PacketMode[]).map((mode) => ({
-      name: `${mode}.${nodes}`,
-      run: () => emulate('warm', { nodes, rumors: 1, encoded: PACKET_MODES[mode] }),
-    })),
-  ]),
-  ...interleave(
-    { name: 'loop.100', run: () => callOnce('event-loop', 'run', { nodes: 100, rumors: 10 }) },
-    { name: 'small', run: () => emulate('small', { runs: 200 }) },
-  ),
-  ...MANY_RUMOR_NETWORKS.map(({ nodes, rumors }) => ({
-    name: `crowd.${nodes}`,
-    run: () => emulate('cold', { nodes, rumors, encoded: false }),
-  })),
-];
+/** A network of the size that a sweep runs thousands of times. */
+const SMALL_NETWORK = { nodes: 100, strategy: 'mongering', workload: { every: '500 ms', messages: 10 } };
 
-function rowsOf(mode: PacketMode, nodes: number): Row[] {
-  const job = `${mode}.${nodes}`;
-  const description = `${nodes.toLocaleString('en-GB')} nodes, packets ${mode === 'objects' ? 'passed as objects' : 'encoded and decoded'}`;
+function job(name: string, worker: string, params: object): Job {
+  return { name, hasNoDatagrams: true, run: () => callOnce(worker, 'run', params, ['--expose-gc']) };
+}
+
+function cpuRows(name: string, description: string): Row[] {
   return [
-    ratioRow(`emulated.${job}.ratio`, `${description}: event rate ÷ baseline`, 'eventsPerSecond', [
-      job,
-      `loop.${nodes}`,
-    ]),
-    metricRow(`emulated.${job}.events`, `${description}: events per run`, 'events', [job, 'events']),
-    metricRow(`emulated.${job}.rate`, `${description}: event rate`, '/s', [job, 'eventsPerSecond']),
-    metricRow(`emulated.${job}.bytes`, `${description}: memory`, 'bytes/node', [job, 'bytesPerNode']),
-    metricRow(`emulated.${job}.missing`, `${description}: undelivered fraction`, '', [job, 'missing']),
+    ratioRow(`emulated.${name}.ratio`, `Emulator, ${description}: CPU ÷ flat model`, 'cpu', [name, 'baseline']),
+    metricRow(`emulated.${name}.cpu`, `Emulator, ${description}: CPU`, 'µs/delivery', [name, 'cpu']),
   ];
 }
 
 export const emulated: Measurement = {
   name: 'emulated',
-  description:
-    'One rumor in an emulated random 8-regular graph. The baseline is a discrete-event loop without a protocol',
+  description: 'Emulated random 8-regular graphs, including setup and report. The baseline is a flat model',
   repetitions: 3,
-  jobs,
+  jobs: [
+    job('baseline', 'flat-model', { nodes: NODES, runs: 20 }),
+    ...Object.entries(WORKLOADS).map(([name, { keys }]) => job(name, 'emulated', { keys, runs: 1 })),
+    job('small', 'emulated', { keys: SMALL_NETWORK, runs: 50 }),
+  ],
   rows: [
-    ...SIZES.map((nodes) =>
-      metricRow(`emulated.loop.${nodes}`, `baseline event rate, ${nodes.toLocaleString('en-GB')} nodes`, '/s', [
-        `loop.${nodes}`,
-        'eventsPerSecond',
-      ]),
-    ),
-    ...SIZES.flatMap((nodes) => (Object.keys(PACKET_MODES) as PacketMode[]).flatMap((mode) => rowsOf(mode, nodes))),
-    interleavedRatioRow(
-      'emulated.small.ratio',
-      '100 nodes, 10 messages, mongering, with setup and report: datagram rate ÷ baseline',
-      'eventsPerSecond',
-      ['small', 'loop.100'],
-    ),
-    metricRow('emulated.small.runs', '100 nodes: run rate', 'runs/min', ['small', 'runsPerMinute']),
-    ...MANY_RUMOR_NETWORKS.map(({ nodes, rumors }) =>
-      metricRow(
-        `emulated.crowd.${nodes}.seconds`,
-        `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors from ${rumors} origins: total time with setup`,
-        's',
-        [`crowd.${nodes}`, 'seconds'],
-      ),
-    ),
+    metricRow('emulated.baseline.cpu', 'Flat model: CPU', 'µs/delivery', ['baseline', 'cpu']),
+    metricRow('emulated.baseline.datagrams', 'Flat model: datagrams', '/delivery', ['baseline', 'datagrams']),
+    ...Object.entries(WORKLOADS).flatMap(([name, { description }]) => [
+      ...cpuRows(name, description),
+      metricRow(`emulated.${name}.heap`, `Emulator, ${description}: live heap`, 'bytes/delivery', [name, 'heap']),
+      metricRow(`emulated.${name}.datagrams`, `Emulator, ${description}: datagrams`, '/delivery', [name, 'datagrams']),
+    ]),
+    ratioRow('emulated.tree.mongering-ratio', 'Emulator, one rumor: CPU of tree ÷ mongering', 'cpu', [
+      'tree',
+      'mongering',
+    ]),
+    ...cpuRows('small', '50 runs of 100 nodes'),
   ],
 };

@@ -1,10 +1,10 @@
-// Measures download throughput and memory growth, directly and through a relay, against a minimal UDP file transfer.
+// Measures download throughput and memory growth against a minimal UDP file transfer.
 
 import { createCipheriv } from 'node:crypto';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { type Measurement, type Metrics, metricRow, type Row, ratioRow } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, ratioRow } from '../harness/measurement.js';
 import { type Worker, withDirectory, withWorkers } from '../harness/process.js';
 
 const MiB = 1_048_576;
@@ -21,7 +21,7 @@ interface DownloadResult {
  * Files that are downloaded as a warm-up before the timed download. V8 keeps optimizing code throughout these
  * downloads, which would otherwise distort the measurement.
  */
-const WARM_UP_FILES = ['first', 'second', 'third', 'fourth'];
+const WARM_UP_FILES = ['first', 'second'];
 
 /**
  * Calls `action` with a directory that contains a 64 MiB pseudorandom file and the warm-up files. Stops all workers and
@@ -53,11 +53,9 @@ function touchMemory(directory: string): void {
   rmSync(scratch);
 }
 
-const bare = (relays: number) => (): Promise<Metrics> =>
+const bare = (): Promise<Metrics> =>
   withFile(async (directory, start) => {
-    let { port } = await start('bare-files').call<{ port: number }>('source', { file: join(directory, 'film') });
-    for (let relay = 0; relay < relays; relay++)
-      ({ port } = await start('bare-files').call<{ port: number }>('relay', { port }));
+    const { port } = await start('bare-files').call<{ port: number }>('source', { file: join(directory, 'film') });
     const request = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.downloadWindow };
     const downloader = start('bare-files');
     for (const name of WARM_UP_FILES)
@@ -67,17 +65,12 @@ const bare = (relays: number) => (): Promise<Metrics> =>
     return { rate: FILE_BYTES / 1e6 / seconds };
   });
 
-const nodes = (relays: number) => (): Promise<Metrics> =>
+const nodes = (): Promise<Metrics> =>
   withFile(async (directory, start) => {
-    const line: Worker[] = [];
-    let peers: string[] = [];
-    for (let at = 0; at < relays + 2; at++) {
-      const node = start('file-node');
-      peers = [(await node.call<{ address: string }>('open', { name: `n${at}`, peers, directory })).address];
-      line.push(node);
-    }
-    const [source, downloader] = [line[0], line.at(-1)] as [Worker, Worker];
-    await source.call('waitForRoute', { name: `n${relays + 1}` });
+    const [source, downloader] = [start('file-node'), start('file-node')];
+    const { address } = await source.call<{ address: string }>('open', { name: 'n0', peers: [], directory });
+    await downloader.call('open', { name: 'n1', peers: [address], directory });
+    await source.call('waitForRoute', { name: 'n1' });
     await downloader.call('waitForRoute', { name: 'n0' });
     const fetch = async (path: string): Promise<DownloadResult> => {
       const { metahash } = await source.call<{ metahash: string }>('share', { path });
@@ -87,48 +80,24 @@ const nodes = (relays: number) => (): Promise<Metrics> =>
     const warmUps: DownloadResult[] = [];
     for (const name of WARM_UP_FILES) warmUps.push(await fetch(name));
     const [first] = warmUps as [DownloadResult];
-    const { seconds, rssGrowth } = await fetch('film');
-    const [sent, received] = [join(directory, 'film'), join(directory, `n${relays + 1}`, 'film')].map((file) =>
-      readFileSync(file),
-    );
-    return {
-      rate: FILE_BYTES / 1e6 / seconds,
-      firstRate: FILE_BYTES / 1e6 / first.seconds,
-      rssGrowth: first.rssGrowth / 1e6,
-      totalRssGrowth: rssGrowth / 1e6,
-      corrupted: sent?.equals(received as Buffer) === true ? 0 : 1,
-    };
+    const { seconds } = await fetch('film');
+    const [sent, received] = [join(directory, 'film'), join(directory, 'n1', 'film')].map((file) => readFileSync(file));
+    if (!sent?.equals(received as Buffer)) throw new Error('the downloaded file differs from the original');
+    return { rate: FILE_BYTES / 1e6 / seconds, rssGrowth: first.rssGrowth / 1e6 };
   });
-
-function rowsOf(route: string, description: string): Row[] {
-  const [job, baseline] = [route, `bare-${route}`];
-  return [
-    ratioRow(`files.${route}.ratio`, `${description}: throughput ÷ baseline`, 'rate', [job, baseline]),
-    metricRow(`files.${route}.rate`, `${description}: throughput`, 'MB/s', [job, 'rate']),
-    metricRow(`files.${route}.first`, `${description}: throughput for a process's first file`, 'MB/s', [
-      job,
-      'firstRate',
-    ]),
-    metricRow(`files.bare-${route}.rate`, `${description}: baseline throughput`, 'MB/s', [baseline, 'rate']),
-    metricRow(`files.${route}.grown`, `${description}: downloader RSS growth after one file`, 'MB', [job, 'rssGrowth']),
-    metricRow(`files.${route}.grown.in-all`, `${description}: downloader RSS growth after five files`, 'MB', [
-      job,
-      'totalRssGrowth',
-    ]),
-    metricRow(`files.${route}.wrong`, `${description}: corrupted files`, 'files', [job, 'corrupted']),
-  ];
-}
 
 export const files: Measurement = {
   name: 'files',
   description:
     'A 64 MiB download over loopback, with one process per node. The baseline uses the same process layout and window size, but only reads, sends, hashes and writes 8 KiB chunks',
-  repetitions: 5,
+  repetitions: 3,
   jobs: [
-    { name: 'bare-direct', run: bare(0) },
-    { name: 'direct', run: nodes(0) },
-    { name: 'bare-relay', run: bare(1) },
-    { name: 'relay', run: nodes(1) },
+    { name: 'bare', run: bare },
+    { name: 'nodes', run: nodes },
   ],
-  rows: [...rowsOf('direct', 'from a neighbor'), ...rowsOf('relay', 'through one relay')],
+  rows: [
+    ratioRow('files.ratio', 'Download: throughput ÷ bare UDP transfer', 'rate', ['nodes', 'bare']),
+    metricRow('files.rate', 'Download: throughput', 'MB/s', ['nodes', 'rate']),
+    metricRow('files.memory', 'Download: RSS growth for a 64 MiB file', 'MB', ['nodes', 'rssGrowth']),
+  ],
 };

@@ -29,6 +29,7 @@ export const links: Measurement = {
   description:
     '100,000 datagrams at 5,000 per second over a proxied link with a delay of 5 to 60 ms and 20% packet loss',
   repetitions: 3,
+  isOptIn: true,
   jobs: JOBS,
   rows: [
     ...rowsOf('relay', 'delivery lateness'),

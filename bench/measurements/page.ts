@@ -24,11 +24,12 @@ export const page: Measurement = {
   description:
     'The web UI in Chromium, showing 1,000 nodes with a steady 10,000 datagrams in flight. The page load time is measured with 100 nodes',
   repetitions: 5,
+  isOptIn: true,
   checkPrerequisites,
   jobs: [job('frames', LARGE), job('scrub', LARGE), job('opening', { nodes: 100 })],
   rows: [
     metricRow('page.script.median', 'script CPU time per frame: median', 'ms', ['frames', 'median']),
-    metricRow('page.script.most', 'script CPU time per frame: 95th percentile', 'ms', ['frames', 'p95']),
+    metricRow('page.script.p95', 'script CPU time per frame: 95th percentile', 'ms', ['frames', 'p95']),
     metricRow('page.scrub', 'time from a click on the timeline to the updated graph', 'ms', ['scrub', 'milliseconds']),
     metricRow('page.opening', 'time from opening the page to the first animation', 'ms', ['opening', 'milliseconds']),
   ],
@@ -39,6 +40,7 @@ export const pageMemory: Measurement = {
   description:
     'Memory use of the web UI over ten minutes with 100 nodes and 1,000 datagrams per second, sampled every minute after garbage collection',
   repetitions: 1,
+  isOptIn: true,
   checkPrerequisites,
   jobs: [job('memory', SMALL)],
   rows: [

@@ -1,105 +1,54 @@
 // Measures SendMessage throughput and server CPU time against a nice-grpc echo server.
 
-import { CallTally, type ServerKind, withServers } from '../harness/measured-server.js';
-import { type Measurement, type Metrics, metricRow, type Round, type Row, readMetric } from '../harness/measurement.js';
+import { SINGLE_NODE } from '../harness/connect.js';
+import { CallTally, withServers } from '../harness/measured-server.js';
+import { type Measurement, type Metrics, metricRow, type Row, readMetric } from '../harness/measurement.js';
+import { withDirectory } from '../harness/process.js';
 
-const IN_FLIGHT = [1, 16, 128] as const;
-const [PASSES, SLICE_MS] = [4, 300];
+const PASSES = 3;
+const SLICE = { inFlight: 64, ms: 300 };
+const NODES = { memory: 'in-memory log', disk: 'on-disk log', tls: 'mutual TLS' };
 
-interface Server extends ServerKind {
-  readonly description: string;
-}
-
-const network = (nodes: number, extensions: number): object => ({
-  nodes,
-  topology: nodes === 1 ? 'line' : 'ring',
-  extensions,
-  seed: 5,
-});
-const SERVERS: Readonly<Record<string, Server>> = {
-  echo: { description: 'baseline (nice-grpc echo)', method: 'bare', params: {} },
-  alone: { description: 'one node', method: 'node', params: network(1, 1) },
-  plain: { description: 'ten nodes in one process, no extensions', method: 'node', params: network(10, 0) },
-  extension: {
-    description: 'ten nodes in one process, extensions',
-    method: 'node',
-    params: network(10, 1),
-  },
-};
-
-function run(): Promise<Metrics> {
-  return withServers(SERVERS, async (...servers) => {
-    const tallies = new Map(
-      servers.map((server) => [server, new Map(IN_FLIGHT.map((inFlight) => [inFlight, new CallTally()]))]),
+/** Calls each server in turn. The TLS certificates are stored in `directory`. */
+function run(directory: string): Promise<Metrics> {
+  const kinds = {
+    echo: { method: 'bare', params: {} },
+    memory: { method: 'node', params: SINGLE_NODE },
+    disk: { method: 'node', params: { ...SINGLE_NODE, data: true } },
+    tls: { method: 'node', params: { ...SINGLE_NODE, tls: directory } },
+  } as const;
+  return withServers(kinds, async (...servers) => {
+    const tallies = servers.map((server) => ({ server, tally: new CallTally() }));
+    for (let pass = 0; pass < PASSES; pass++)
+      for (const { server, tally } of tallies) await server.runSlice(SLICE, tally);
+    return Object.fromEntries(
+      tallies.flatMap(({ server, tally }) => [
+        [`${server.name}.rate`, tally.calls / tally.seconds],
+        [`${server.name}.cpu`, tally.microseconds / tally.calls],
+      ]),
     );
-    for (let pass = 0; pass < PASSES; pass++) {
-      for (const inFlight of IN_FLIGHT)
-        for (const server of servers)
-          await server.runSlice({ inFlight, ms: SLICE_MS }, tallies.get(server)?.get(inFlight) as CallTally);
-    }
-    return Object.fromEntries([...tallies].flatMap(([{ name }, tally]) => metricsOf(name, tally)));
   });
 }
 
-function metricsOf(name: string, tallies: ReadonlyMap<number, CallTally>): [string, number][] {
-  return [...tallies].flatMap(
-    ([inFlight, { calls, seconds, microseconds, drainMilliseconds, missing }]): [string, number][] => [
-      [`${name}.${inFlight}.rate`, calls / seconds],
-      [`${name}.${inFlight}.cpu`, microseconds / calls],
-      [`${name}.${inFlight}.drain`, drainMilliseconds],
-      [`${name}.${inFlight}.missing`, missing],
-    ],
-  );
+function rowsOf([name, description]: [string, string]): Row[] {
+  return [
+    {
+      id: `send.${name}.ratio`,
+      description: `SendMessage, ${description}: server CPU ÷ gRPC echo`,
+      unit: '×',
+      value: (round) => readMetric(round, 'calls', `${name}.cpu`) / readMetric(round, 'calls', 'echo.cpu'),
+    },
+    metricRow(`send.${name}.rate`, `SendMessage, ${description}: calls`, '/s', ['calls', `${name}.rate`]),
+  ];
 }
-
-function rowsOf(name: string, { description }: Server, inFlight: number): Row[] {
-  const id = `${name}.${inFlight}`;
-  const label = `${description}, ${inFlight} in flight`;
-  const read = (round: Round, metric: string): number => readMetric(round, 'calls', metric);
-  const rate: Row = {
-    id: `send.${id}.rate`,
-    description: `${label}: call rate`,
-    unit: '/s',
-    value: (round) => read(round, `${id}.rate`),
-  };
-  const cpu: Row = {
-    id: `send.${id}.cpu`,
-    description: `${label}: server CPU`,
-    unit: 'µs/call',
-    value: (round) => read(round, `${id}.cpu`),
-  };
-  const ratio: Row = {
-    id: `send.${id}.ratio`,
-    description: `${label}: call rate ÷ baseline`,
-    unit: '×',
-    value: (round) => read(round, `${id}.rate`) / read(round, `echo.${inFlight}.rate`),
-  };
-  return name === 'echo' ? [rate, cpu] : [ratio, rate, cpu];
-}
-
-const convergenceRows = (name: string): Row[] => [
-  metricRow(`send.${name}.drain`, `${SERVERS[name]?.description}, 128 in flight: maximum time to converge`, 'ms', [
-    'calls',
-    `${name}.128.drain`,
-  ]),
-  {
-    id: `send.${name}.missing`,
-    description: `${SERVERS[name]?.description}: missing on other nodes`,
-    unit: 'messages',
-    value: (round) =>
-      IN_FLIGHT.reduce((sum, inFlight) => sum + readMetric(round, 'calls', `${name}.${inFlight}.missing`), 0),
-  },
-];
 
 export const send: Measurement = {
   name: 'send',
-  description: 'SendMessage of 100 bytes from a client in a separate process',
-  repetitions: 5,
-  jobs: [{ name: 'calls', run }],
+  description: `SendMessage of 100 bytes from a client in a separate process, with ${SLICE.inFlight} concurrent calls`,
+  repetitions: 3,
+  jobs: [{ name: 'calls', run: () => withDirectory(run) }],
   rows: [
-    ...Object.entries(SERVERS).flatMap(([name, server]) =>
-      IN_FLIGHT.flatMap((inFlight) => rowsOf(name, server, inFlight)),
-    ),
-    ...['plain', 'extension'].flatMap(convergenceRows),
+    metricRow('send.echo.rate', 'gRPC echo: calls', '/s', ['calls', 'echo.rate']),
+    ...Object.entries(NODES).flatMap(rowsOf),
   ],
 };

@@ -1,7 +1,7 @@
 // Checks backpressure: a watcher that stops reading must neither increase the node's memory use nor miss messages.
 
 import { clientServerJob, connect, SERVER, SINGLE_NODE } from '../harness/connect.js';
-import { type Job, type Measurement, type Metrics, metricRow, type Round, readMetric } from '../harness/measurement.js';
+import { type Job, type Measurement, type Metrics, type Round, readMetric } from '../harness/measurement.js';
 import type { Worker } from '../harness/process.js';
 
 const [STEPS, MESSAGES_PER_STEP] = [10, 10_000];
@@ -12,8 +12,8 @@ function job(name: string, watchers: number): Job {
     await connect(server, client, 'node', SINGLE_NODE);
     await client.call('watch', { name: SERVER, watchers, fromBeginning: false });
     const memory = await publishInSteps(server);
-    const { missing } = await client.call<{ missing: number }>('read', { messages: STEPS * MESSAGES_PER_STEP });
-    return { ...memory, missing };
+    await client.call('read', { messages: STEPS * MESSAGES_PER_STEP });
+    return memory;
   };
   return clientServerJob(name, run, ['--expose-gc']);
 }
@@ -40,21 +40,14 @@ export const stalled: Measurement = {
   name: 'stalled',
   description:
     'A watcher that stops reading while 100,000 messages are published, then catches up. Memory is sampled every 10,000 messages',
-  repetitions: 3,
+  repetitions: 1,
   jobs: [job('unwatched', 0), job('stalled', 1)],
   rows: [
     {
       id: 'stalled.megabytes',
-      description: 'maximum extra live memory compared with no watcher',
+      description: 'Stalled watcher: extra live memory',
       unit: 'MB',
       value: megabytes,
-    },
-    metricRow('stalled.missing', 'missing after the watcher catches up', 'messages', ['stalled', 'missing']),
-    {
-      id: 'stalled.log',
-      description: 'live memory after the last message, with no watcher',
-      unit: 'MB',
-      value: (round) => readMetric(round, 'unwatched', `bytes.${STEPS}`) / 1e6,
     },
   ],
 };

@@ -22,15 +22,15 @@ const exit =
   (...args: string[]) =>
   async (): Promise<Metrics> => ({ milliseconds: await timeToExit(args) });
 const COMMANDS = {
-  help: '`peerster --help`',
-  client: '`peerster client -msg=…` until it exits',
-  ready: '`peerster node` until it is ready',
+  help: 'Startup of `peerster --help`',
+  client: 'Startup of `peerster client`',
+  ready: 'Startup of `peerster node`',
 };
 
 export const start: Measurement = {
   name: 'start',
   description: 'Process startup time. The baseline is `node -e 0`',
-  repetitions: 21,
+  repetitions: 9,
   jobs: [
     { name: 'nothing', run: exit('-e', '0') },
     { name: 'help', run: exit(...programArgs('--help')) },

@@ -29,17 +29,6 @@ handleRequests({
     return { port: socket.address().port };
   },
 
-  /** Forwards datagrams in both directions between the downloader and the source at `port`. */
-  async relay({ port }: { port: number }) {
-    const socket = await openUdpSocket();
-    let downloaderPort = 0;
-    socket.on('message', (datagram: Buffer, from: RemoteInfo) => {
-      if (from.port !== port) downloaderPort = from.port;
-      socket.send(Buffer.from(datagram), from.port === port ? downloaderPort : port, '127.0.0.1');
-    });
-    return { port: socket.address().port };
-  },
-
   async fetch({ port, chunks, window, file }: { port: number; chunks: number; window: number; file: string }) {
     const socket = await openUdpSocket();
     const fd = openSync(file, 'w');

@@ -1,6 +1,5 @@
 // The client process of the API benchmarks. It generates SendMessage load and reads WatchRumors streams.
 
-import { Agent, request } from 'node:http';
 import { type Client, createChannel, createClient } from 'nice-grpc';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
@@ -12,8 +11,6 @@ type NodeClient = Client<typeof NodeServiceDefinition>;
 
 /** gRPC clients by server name. */
 const clients = new Map<string, NodeClient>();
-const addresses = new Map<string, string>();
-const agent = new Agent({ keepAlive: true });
 let streams: AsyncIterator<WatchRumorsResponse>[] = [];
 
 handleRequests({
@@ -21,22 +18,18 @@ handleRequests({
   connect({ name, address, tls = '' }: { name: string; address: string; tls?: string }) {
     const { channel, options } = toGrpcCredentials({ tls });
     clients.set(name, createClient(NodeServiceDefinition, createChannel(address, channel, options)));
-    addresses.set(name, address);
   },
 
   /** Keeps `inFlight` SendMessage calls in progress for `ms` milliseconds. */
-  async send({ name, inFlight, ms, http = false, minReplicas = 0, batchSize }: Calls & { readonly name: string }) {
+  async send({ name, inFlight, ms, batchSize }: Calls & { readonly name: string }) {
     const client = clientOf(name);
-    const send = http
-      ? (text: string) => sendByHttp(addresses.get(name) as string, text)
-      : (text: string) => client.sendMessage({ text, minReplicas });
     const start = performance.now();
     let calls = 0;
     const sendLoop = async (): Promise<void> => {
       while (performance.now() - start < ms) {
         const text = createPayload(calls++);
-        if (batchSize === undefined) await send(text);
-        else await client.batchSendMessages({ texts: new Array<string>(batchSize).fill(text), minReplicas });
+        if (batchSize === undefined) await client.sendMessage({ text });
+        else await client.batchSendMessages({ texts: new Array<string>(batchSize).fill(text) });
       }
     };
     await Promise.all(Array.from({ length: inFlight }, sendLoop));
@@ -50,33 +43,20 @@ handleRequests({
     await Promise.all(streams.map((stream) => stream.next()));
   },
 
-  /** Reads `messages` messages from each stream, and returns the throughput and the number of missing messages. */
+  /** Reads `messages` messages from each stream, and returns the throughput. */
   async read({ messages }: { messages: number }) {
     const start = performance.now();
     const counts = await Promise.all(streams.map((stream) => count(stream, messages)));
     const seconds = (performance.now() - start) / 1000;
     const responses = counts.reduce((sum, each) => sum + each.responses, 0);
     const missing = counts.reduce((sum, each) => sum + messages - each.inOrder, 0);
+    if (missing > 0) throw new Error(`${missing} messages are missing or out of order`);
     return {
       messagesPerSecond: (messages * streams.length) / seconds,
       perResponse: (messages * streams.length) / responses,
-      missing,
     };
   },
 });
-
-/** Calls SendMessage with JSON over HTTP/1.1. */
-function sendByHttp(address: string, text: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const options = { method: 'POST', agent, headers: { 'content-type': 'application/json' } };
-    const call = request(`http://${address}/peerster.v1.NodeService/SendMessage`, options, (response) => {
-      response
-        .resume()
-        .on('end', () => (response.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${response.statusCode}`))));
-    });
-    call.on('error', reject).end(JSON.stringify({ text }));
-  });
-}
 
 function clientOf(name: string): NodeClient {
   const client = clients.get(name);

@@ -1,6 +1,6 @@
 // The baseline for the gossip benchmark: two UDP sockets in one process that echo datagrams to each other.
 //
-// The loop keeps `window` datagrams of `size` bytes in flight. Its rate is an upper bound for any Node.js program.
+// The loop keeps `window` datagrams of `size` bytes in flight. It reports the CPU microseconds per datagram.
 
 import type { Socket } from 'node:dgram';
 import { handleRequests } from '../harness/handle-requests.js';
@@ -20,11 +20,9 @@ handleRequests({
     join(a, b.address().port);
     join(b, a.address().port);
     const cpu = process.cpuUsage();
-    const start = performance.now();
     for (let i = 0; i < window; i++) a.send(payload, b.address().port, '127.0.0.1');
     await new Promise((resolve) => setTimeout(resolve, ms));
-    const seconds = (performance.now() - start) / 1000;
     const { user, system } = process.cpuUsage(cpu);
-    return { packetsPerSecond: packets / seconds, cpuPerPacket: (user + system) / packets };
+    return { cpu: (user + system) / packets };
   },
 });

@@ -1,93 +1,47 @@
-// Runs the emulated networks of the `emulated` benchmark.
+// Runs variants of bench/million.yaml for the `emulated` benchmark. Requires the Node.js flag --expose-gc.
 
-import { Random } from '../../src/core/protocol/random.js';
-import { settings } from '../../src/core/protocol/settings.js';
-import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
+import { readFileSync } from 'node:fs';
+import { parse, stringify } from 'yaml';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
-import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
-import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { handleRequests } from '../harness/handle-requests.js';
 
-interface EmulatedParams {
-  readonly nodes: number;
-  readonly rumors: number;
-  readonly encoded: boolean;
-}
-
-interface SpreadResult {
-  readonly events: number;
-  readonly eventsPerSecond: number;
-  readonly seconds: number;
-  readonly missing: number;
-}
-
-/**
- * Spreads rumors in a random 8-regular graph with delays of 10 to 100 ms and without early Statuses. The event rate
- * covers the time from publication until every node has every rumor. `seconds` also includes the setup.
- */
-function spreadAll({ nodes, rumors, encoded }: EmulatedParams): SpreadResult {
-  const startedAt = performance.now();
-  const random = new Random(1);
-  const network = EmulatedEngine.open({
-    seed: 1,
-    nodes: Array.from({ length: nodes }, (_, node) => ({ name: `n${node + 1}` })),
-    links: makeLinks('regular:8', nodes, random.fork('topology')),
-    settings: settings({ earlyStatusDelay: 0 }),
-    behavior: {
-      transitTime: uniformDelay({ min: 10, max: 100 }, random.fork('delay')),
-      extraCopies: () => 0,
-      changeOf: () => undefined,
-    },
-    shouldCountPackets: false,
-    createObservers: () => ({ datagramObservers: encoded ? [{}] : [] }),
-  });
-  const sources = Array.from({ length: rumors }, (_, rumor) => Math.floor((rumor * nodes) / rumors));
-  network.runUntil(() => sources.every((node) => network.node(node).isSettled), 60_000);
-  let remaining = nodes * rumors;
-  network.observe({ onAccepted: () => remaining-- });
-  const [published, before] = [performance.now(), network.events];
-  for (const node of sources) network.act(node, (at) => at.publish('have you heard that the king is dead?'));
-  network.runUntil(() => remaining === 0, 600_000);
-  const [finishedAt, events] = [performance.now(), network.events - before];
-  return {
-    events,
-    eventsPerSecond: (events / (finishedAt - published)) * 1_000,
-    seconds: (finishedAt - startedAt) / 1_000,
-    missing: remaining / (nodes * rumors),
-  };
-}
-
-/** A small network file, typical of the scenarios that a sweep runs thousands of times. */
-const SMALL_NETWORK =
-  'nodes: 100\ntopology: regular:4\nlinks: { delay: 20-50 ms }\nstrategy: mongering\nworkload: { every: 500 ms, messages: 10 }\n';
+const NETWORK_PATH = 'bench/million.yaml';
 
 handleRequests({
-  cold: spreadAll,
-
-  /** Times `runs` runs of the small network, including setup and reports, after the same number of warm-up runs. */
-  async small({ runs }: { readonly runs: number }) {
-    const runBatch = () =>
-      runScenarioRepeatedly(parseNetworkFile(SMALL_NETWORK, 'small.yaml'), { engine: 'emulated', seed: 1, runs });
-    await runBatch();
-    const startedAt = performance.now();
-    const results = await runBatch();
-    const ms = performance.now() - startedAt;
-    const datagrams = results.runs
-      .flatMap(({ report }) => report.traffic)
-      .reduce((sum, { packets }) => sum + packets, 0);
-    return {
-      eventsPerSecond: (datagrams / ms) * 1_000,
-      runsPerMinute: (runs / ms) * 60_000,
-      datagrams: datagrams / runs,
-    };
-  },
-
-  /** Measures one run after warming up the JIT compiler, which would otherwise dominate a short run. */
-  warm(params: EmulatedParams) {
-    for (let round = 0; round < 5; round++) spreadAll({ ...params, nodes: 1_000 });
-    const before = process.memoryUsage.rss();
-    const result = spreadAll(params);
-    return { ...result, bytesPerNode: (process.resourceUsage().maxRSS * 1_024 - before) / params.nodes };
+  /**
+   * Runs the network with the given keys replaced. Returns the CPU microseconds, the datagrams and the bytes of live
+   * heap at the end of the last run, each per node and rumor.
+   */
+  async run({ keys, runs }: { readonly keys: object; readonly runs: number }) {
+    const file = stringify({ ...parse(readFileSync(NETWORK_PATH, 'utf8')), ...keys });
+    const scenario = parseNetworkFile(file, NETWORK_PATH);
+    const heapBefore = measureLiveHeap();
+    const cpuBefore = process.cpuUsage();
+    const total = { cpu: 0, heap: 0, datagrams: 0, deliveries: 0, runs: 0 };
+    await runScenarioRepeatedly(scenario, {
+      engine: 'emulated',
+      seed: 1,
+      runs,
+      onRunEnd(_network, { report }) {
+        if (report.residue > 0) throw new Error('some rumors did not reach every node');
+        total.deliveries += report.nodes * report.rumors;
+        for (const { packets } of report.traffic) total.datagrams += packets;
+        if (++total.runs < runs) return;
+        // Read the CPU time first, so that it excludes the forced garbage collection.
+        const { user, system } = process.cpuUsage(cpuBefore);
+        total.cpu = user + system;
+        total.heap = measureLiveHeap() - heapBefore;
+      },
+    });
+    const { cpu, heap, datagrams, deliveries } = total;
+    return { cpu: cpu / deliveries, heap: (heap * runs) / deliveries, datagrams: datagrams / deliveries };
   },
 });
+
+/** Returns the size of all reachable objects in bytes, including the contents of typed arrays. */
+function measureLiveHeap(): number {
+  globalThis.gc?.();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}

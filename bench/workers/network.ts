@@ -20,8 +20,6 @@ export interface BenchNetworkOptions {
   readonly extensions: number;
   /** 1 makes the nodes sign their rumors. Defaults to 0. */
   readonly signatures?: number;
-  /** Whether the nodes sign with persistent keys (-sign-key), which requires one signature per message. */
-  readonly hasPersistentKeys?: boolean;
   /** The dissemination strategy. Defaults to `mongering`. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
   readonly seed: number;
@@ -33,15 +31,7 @@ const HOST = '127.0.0.1';
 
 /** Starts and links the nodes, and waits until all of them are ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
-  const {
-    nodes,
-    extensions,
-    signatures = 0,
-    strategy = 'mongering',
-    seed,
-    data = false,
-    hasPersistentKeys = false,
-  } = options;
+  const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false } = options;
   const links = linksOf(options);
   // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
@@ -51,8 +41,7 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
   const opened: UdpNode[] = [];
   for (const [index, peers] of links.entries()) {
     const directories = directory === undefined ? {} : { data: join(directory, String(index)) };
-    const signing = hasPersistentKeys ? { key: join(makeDirectory(), 'sign-key.pem') } : undefined;
-    const at = { gossipAddress: address(index), peers: peers.map(address), directories, signing };
+    const at = { gossipAddress: address(index), peers: peers.map(address), directories };
     opened.push(await openUdpNode({ name: `node-${index}`, settings, strategy, seed: seed + index, ...at }));
   }
   await Promise.all(opened.map((node) => node.ready(AbortSignal.timeout(10_000))));

@@ -2,14 +2,13 @@
 // which serves the API.
 
 import { setImmediate } from 'node:timers/promises';
-import { serveWeb } from '../../src/api/gateway/web-server.js';
 import { serveNode } from '../../src/api/serve-node.js';
 import type { NodeControl } from '../../src/node/control/node-control.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { handleRequests } from '../harness/handle-requests.js';
 import { type BareServer, serveBare } from './bare-server.js';
 import { publish } from './messages.js';
-import { type BenchNetworkOptions, openNetwork, waitForEntries } from './network.js';
+import { type BenchNetworkOptions, openNetwork } from './network.js';
 
 let bare: BareServer | undefined;
 let nodes: UdpNode[] = [];
@@ -26,26 +25,12 @@ handleRequests({
     return { address: bare.address };
   },
 
-  /** Starts a network and serves the API of its first node, optionally with the web UI or over TLS. */
-  async node({
-    page = false,
-    tls,
-    ...params
-  }: BenchNetworkOptions & { readonly page?: boolean; readonly tls?: string }) {
+  /** Starts a network and serves the API of its first node, optionally over TLS. */
+  async node({ tls, ...params }: BenchNetworkOptions & { readonly tls?: string }) {
     nodes = await openNetwork(params);
     const options = { host: '127.0.0.1', port: 0, insecure: false, version: 'bench', tls };
     const server = await serveNode(countDeliveries(nodes[0] as UdpNode), options);
-    if (page) await serveWeb(server, { page: 'none', port: server.port });
     return { address: server.address, tls };
-  },
-
-  /** Waits up to a minute until every node has as many messages as the first node. */
-  async drain() {
-    const start = performance.now();
-    const entries = nodes[0]?.query((core) => core.log.end) ?? 0;
-    await waitForEntries(nodes, entries, 60_000);
-    const missing = nodes.reduce((sum, node) => sum + entries - node.query((core) => core.log.end), 0);
-    return { milliseconds: performance.now() - start, missing };
   },
 
   /** Returns the CPU time that this process has used so far. */

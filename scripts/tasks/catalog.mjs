@@ -153,7 +153,7 @@ const FIGURES = {
     script: 'scripts/media/dashboard.mjs',
   },
   'million-nodes': {
-    summary: 'Spreads one rumor among a million emulated nodes and draws docs/media/million.svg.',
+    summary: 'Times the spread of one rumor among a million emulated nodes and draws docs/media/million.svg.',
     duration: 'minutes',
     requires: '5 GiB of memory',
     usage: '[NODES]',

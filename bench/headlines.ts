@@ -1,0 +1,118 @@
+// The text and charts of docs/studies/benchmarks.md. Results appear only in the charts, so the text stays valid.
+
+export interface Chart {
+  /** The chart is written to docs/media/bench-NAME.svg. */
+  readonly name: string;
+  readonly title: string;
+  /** Row IDs by bar label. A label has room for about 22 characters. */
+  readonly bars: Readonly<Record<string, string>>;
+}
+
+interface Headline {
+  readonly heading: string;
+  readonly text: string;
+  readonly charts: readonly Chart[];
+}
+
+export const HEADLINES: readonly Headline[] = [
+  {
+    heading: 'Latency',
+    text: `Ten nodes in one process form a random 4-regular graph over loopback and publish 100-byte messages one at a time.
+The baseline forwards UDP datagrams along a precomputed tree. The js-libp2p implementation of gossipsub does more work
+than Peerster, because it encrypts its traffic and runs over TCP. The tree results apply after the trees have formed.`,
+    charts: [
+      {
+        name: 'latency',
+        title: 'Median time until a message reaches all ten nodes, in milliseconds',
+        bars: {
+          'bare UDP (baseline)': 'latency.bare.median',
+          'Peerster, tree': 'latency.tree.median',
+          'Peerster, mongering': 'latency.mongering.median',
+          'js-libp2p gossipsub': 'latency.gossipsub.median',
+        },
+      },
+    ],
+  },
+  {
+    heading: 'Throughput',
+    text: `All nodes of the same network publish a burst of messages. A delivery is one message reaching one node. Peerster
+sends several rumors per datagram unless its protocol extensions are off, so a delivery can cost less than a datagram.`,
+    charts: [
+      {
+        name: 'gossip',
+        title: 'CPU time per delivery, in microseconds',
+        bars: {
+          'one bare datagram': 'gossip.baseline.cpu',
+          tree: 'gossip.tree.cpu',
+          'tree, on-disk log': 'gossip.disk.cpu',
+          mongering: 'gossip.mongering.cpu',
+          'mongering, signed': 'gossip.signed.cpu',
+          'without extensions': 'gossip.plain.cpu',
+        },
+      },
+    ],
+  },
+  {
+    heading: 'API',
+    text: 'A client in another process publishes 100-byte messages. The baseline is a gRPC server that does no work.',
+    charts: [
+      {
+        name: 'send',
+        title: 'Messages published per second',
+        bars: {
+          'gRPC echo (baseline)': 'send.echo.rate',
+          SendMessage: 'send.memory.rate',
+          'with an on-disk log': 'send.disk.rate',
+          'with mutual TLS': 'send.tls.rate',
+          'batches of 100': 'batch.memory.rate',
+          'batches, on-disk log': 'batch.disk.rate',
+        },
+      },
+    ],
+  },
+  {
+    heading: 'Emulator',
+    text: `The networks are random 8-regular graphs with link delays of 10 to 100 ms. The measurements include the setup and
+the report. The baseline, \`bench/workers/flat-model.ts\`, models the mongering of one rumor in typed arrays. It has no
+payloads, version vectors, timeouts or faults, so it is a floor for an emulator that runs the real protocol.
+
+![Fraction of a million emulated nodes that have received a rumor over time](../media/million.svg)`,
+    charts: [
+      {
+        name: 'emulator-cpu',
+        title: 'CPU time per delivery, in microseconds (one rumor: 20,000 nodes; 60 rumors: 400 nodes)',
+        bars: {
+          'flat model (baseline)': 'emulated.baseline.cpu',
+          'one rumor, mongering': 'emulated.mongering.cpu',
+          'one rumor, tree': 'emulated.tree.cpu',
+          '60 rumors, tree': 'emulated.many-rumors.cpu',
+        },
+      },
+      {
+        name: 'emulator-heap',
+        title: 'Live heap per node and rumor at the end of the run, in bytes',
+        bars: {
+          'one rumor, mongering': 'emulated.mongering.heap',
+          'one rumor, tree': 'emulated.tree.heap',
+          '60 rumors, tree': 'emulated.many-rumors.heap',
+        },
+      },
+    ],
+  },
+  {
+    heading: 'Startup',
+    text: '`peerster node` is timed until it is ready, and the other commands until they exit.',
+    charts: [
+      {
+        name: 'start',
+        title: 'Startup time, in milliseconds',
+        bars: {
+          'node -e 0 (baseline)': 'start.nothing',
+          'peerster --help': 'start.help',
+          'peerster client': 'start.client',
+          'peerster node': 'start.ready',
+        },
+      },
+    ],
+  },
+];
