@@ -131,52 +131,25 @@ interface DatagramSender {
  * in their original order, followed by the bundles for each peer.
  */
 export class BundlingQueue {
-  /**
-   * The queued packets. Only the first `count` entries are valid, because overwriting old entries is faster than
-   * truncating the array.
-   */
-  private readonly packets: Packet[] = [];
-  private readonly peers: Peer[] = [];
-  private count = 0;
+  private queued: { readonly packet: Packet; readonly to: Peer }[] = [];
 
   add(packet: Packet, to: Peer): void {
-    this.packets[this.count] = packet;
-    this.peers[this.count++] = to;
+    this.queued.push({ packet, to });
   }
 
   flush(node: Node, send: (datagram: Packet | Bundle, to: Peer) => void): void {
-    const { packets, peers, count } = this;
-    this.count = 0;
-    if (count === 1) return send(packets[0] as Packet, peers[0] as Peer);
-    let left = 0;
-    for (let index = 0; index < count; index++) {
-      const packet = packets[index] as Packet;
-      const to = peers[index] as Peer;
-      const canBundle =
-        packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerHasCapability(to, Capability.bundles));
-      if (!canBundle) send(packet, to);
-      else {
-        packets[left] = packet;
-        peers[left++] = to;
-      }
+    const { queued } = this;
+    if (queued.length === 0) return;
+    this.queued = [];
+    let batches: Map<Peer, PeerBatch> | undefined;
+    for (const { packet, to } of queued) {
+      if (packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerHasCapability(to, Capability.bundles)))
+        addToBatch((batches ??= new Map()), packet, to);
+      else send(packet, to);
     }
-    if (areDistinct(peers, left))
-      for (let index = 0; index < left; index++) send(packets[index] as Packet, peers[index] as Peer);
-    else sendBundled(packets.slice(0, left) as (Rumor | TreeStatus)[], peers, node.settings.maxBundleBytes, send);
+    batches?.forEach((batch, to) => sendBatch(batch, node.settings.maxBundleBytes, (datagram) => send(datagram, to)));
   }
 }
-
-/**
- * Returns whether the first `count` peers are all different, in which case nothing can be bundled. The check takes
- * quadratic time, so it is skipped for long lists and false is returned.
- */
-function areDistinct(peers: readonly Peer[], count: number): boolean {
-  if (count > MAX_DISTINCT_CHECK_PEERS) return false;
-  for (let index = 1; index < count; index++) if (peers.lastIndexOf(peers[index] as Peer, index - 1) >= 0) return false;
-  return true;
-}
-
-const MAX_DISTINCT_CHECK_PEERS = 8;
 
 /** Queues outgoing packets in a `BundlingQueue`, then encodes, counts and sends them. */
 export class SendQueue {
@@ -248,18 +221,6 @@ export interface PeerBatch {
   readonly rumors: Rumor[];
   /** Control messages for the tree strategy. Only the first may be bundled with rumors. */
   readonly trees: TreeStatus[];
-}
-
-/** Groups packets by peer and sends each group in as few datagrams as `maxBytes` allows. */
-function sendBundled(
-  packets: readonly (Rumor | TreeStatus)[],
-  peers: readonly Peer[],
-  maxBytes: number,
-  send: (datagram: Packet | Bundle, to: Peer) => void,
-): void {
-  const batches = new Map<Peer, PeerBatch>();
-  for (const [index, packet] of packets.entries()) addToBatch(batches, packet, peers[index] as Peer);
-  for (const [to, batch] of batches) sendBatch(batch, maxBytes, (datagram) => send(datagram, to));
 }
 
 function addToBatch(batches: Map<Peer, PeerBatch>, packet: Rumor | TreeStatus, to: Peer): void {

@@ -97,7 +97,7 @@ test.each([
     const packet = decode(received, 'course') as Rumor;
     queue.cacheReceived(packet, received);
     queue.add(packet, { host: '', port: 1 });
-    queue.flush({} as Node);
+    queue.flush({ peerHasCapability: () => false } as unknown as Node);
     expect([sent.map(toHex), sent[0] === received]).toEqual([[RUMOR], hex === RUMOR]);
   },
 );
