@@ -88,7 +88,7 @@ export const SCENARIO = [
   [
     'radius-is-computed-from-last-source',
     'topology/measures.ts',
-    'this.count(next, hops) < sources.length',
-    'this.count(next, hops) === 0',
+    'radius = Math.min(radius, hops[farthest] as number)',
+    'radius = hops[farthest] as number',
   ],
 ];

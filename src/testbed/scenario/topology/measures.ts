@@ -122,131 +122,28 @@ function completeHopMeasures(nodes: number): HopMeasures {
  */
 function measureHops(links: Links, maxSources: number, random: Random): HopMeasures {
   const isExact = links.nodes <= maxSources;
-  const { diameter, radius, sum, pairs } = isExact ? searchFromAll(links) : searchFromSample(links, maxSources, random);
+  let [diameter, radius, sum, pairs] = [0, Number.POSITIVE_INFINITY, 0, 0];
+  for (let round = 0, source = 0; round < Math.min(links.nodes, maxSources); round++) {
+    const hops = distances(links, source);
+    let farthest = source;
+    for (let node = 0; node < hops.length; node++) {
+      if ((hops[node] as number) <= 0) continue;
+      sum += hops[node] as number;
+      pairs++;
+      if ((hops[node] as number) > (hops[farthest] as number)) farthest = node;
+    }
+    diameter = Math.max(diameter, hops[farthest] as number);
+    radius = Math.min(radius, hops[farthest] as number);
+    // A sample alternates between random nodes and the nodes farthest from them, which tends to find the diameter.
+    if (isExact) source++;
+    else source = round % 2 === 0 ? farthest : random.below(links.nodes);
+  }
   const measured = (value: number): Measure => ({ value, isExact });
   return {
     diameter: measured(diameter),
     radius: measured(links.nodes === 0 ? 0 : radius),
     meanDistance: measured(pairs === 0 ? 0 : sum / pairs),
   };
-}
-
-function searchFromAll(links: Links): HopTally {
-  const tally = new HopTally();
-  for (let first = 0; first < links.nodes; first += SOURCES_PER_SEARCH)
-    tally.searchFromMany(links, numbersFrom(first, links.nodes));
-  return tally;
-}
-
-/**
- * Runs breadth-first searches from a sample of nodes. The start node alternates between a random node and the node that
- * is farthest from the previous start node.
- */
-function searchFromSample(links: Links, sources: number, random: Random): HopTally {
-  const tally = new HopTally();
-  for (let round = 0, from = 0; round < sources; round++) {
-    const farthest = tally.searchFromOne(links, from);
-    from = round % 2 === 0 ? farthest : random.below(links.nodes);
-  }
-  return tally;
-}
-
-/** Number of sources in one multi-source search, which uses one bit of a 32-bit word per source. */
-const SOURCES_PER_SEARCH = 32;
-
-function numbersFrom(first: number, end: number): number[] {
-  return Array.from({ length: Math.min(SOURCES_PER_SEARCH, end - first) }, (_, at) => first + at);
-}
-
-/** Accumulates distance statistics from breadth-first searches. */
-class HopTally {
-  diameter = 0;
-  radius = Number.POSITIVE_INFINITY;
-  sum = 0;
-  pairs = 0;
-
-  /** Runs a breadth-first search from one source and returns the node that is farthest from it. */
-  searchFromOne(links: Links, source: number): number {
-    const hops = distances(links, source);
-    let farthest = source;
-    for (let node = 0; node < hops.length; node++) {
-      if ((hops[node] as number) <= 0) continue;
-      this.sum += hops[node] as number;
-      this.pairs++;
-      if ((hops[node] as number) > (hops[farthest] as number)) farthest = node;
-    }
-    this.diameter = Math.max(this.diameter, hops[farthest] as number);
-    this.radius = Math.min(this.radius, hops[farthest] as number);
-    return farthest;
-  }
-
-  /**
-   * Runs a breadth-first search from up to 32 sources at once, using one bit per source (Then et al. 2014, "The more
-   * the merrier"). Searches that reach a node at the same depth share the traversal of its links.
-   */
-  searchFromMany(links: Links, sources: readonly number[]): void {
-    let level: Level = { nodes: [...sources], bits: new Int32Array(links.nodes) };
-    for (const [bit, source] of sources.entries()) level.bits[source] = 1 << bit;
-    const seen = level.bits.slice();
-    let spare: Int32Array = new Int32Array(links.nodes);
-    for (let hops = 1; ; hops++) {
-      const next = stepFrom(links, level, seen, spare);
-      if (this.count(next, hops) < sources.length) this.radius = Math.min(this.radius, hops - 1);
-      if (next.nodes.length === 0) return;
-      [level, spare] = [next, level.bits];
-    }
-  }
-
-  /** Records the nodes at one search depth and returns the number of sources that reached a new node at that depth. */
-  private count({ nodes, bits }: Level, hops: number): number {
-    let [pairs, sources] = [0, 0];
-    for (const node of nodes) {
-      pairs += countBits(bits[node] as number);
-      sources |= bits[node] as number;
-    }
-    this.pairs += pairs;
-    this.sum += pairs * hops;
-    if (pairs > 0) this.diameter = Math.max(this.diameter, hops);
-    return countBits(sources);
-  }
-}
-
-/**
- * The frontier of a multi-source search: the nodes at one depth and, for each node, a bit mask of the sources that
- * reached it.
- */
-interface Level {
-  readonly nodes: number[];
-  readonly bits: Int32Array;
-}
-
-/**
- * Expands a search frontier by one hop and clears the bit masks of the old frontier.
- *
- * @param seen For each node, a bit mask of the sources that have reached it.
- * @param bits Zeroed array that receives the bit masks of the new frontier.
- */
-function stepFrom(links: Links, level: Level, seen: Int32Array, bits: Int32Array): Level {
-  const nodes: number[] = [];
-  for (const node of level.nodes) {
-    for (let at = links.degree(node) - 1; at >= 0; at--) {
-      const other = links.neighbor(node, at);
-      const fresh = (level.bits[node] as number) & ~(seen[other] as number);
-      if (fresh === 0) continue;
-      if (bits[other] === 0) nodes.push(other);
-      bits[other]! |= fresh;
-      seen[other]! |= fresh;
-    }
-    level.bits[node] = 0;
-  }
-  return { nodes, bits };
-}
-
-/** Returns the number of set bits in a 32-bit word (Warren, "Hacker's Delight", section 5-1). */
-function countBits(word: number): number {
-  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
-  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
-  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
 /**
