@@ -28,8 +28,8 @@ export const ENGINES = [
   [
     'resumed-node-drops-queued-datagrams',
     'emulated/emulated-engine.ts',
-    'for (const datagram of datagrams) this.arrive(datagram);',
-    'datagrams.length;',
+    'for (const datagram of deferred?.datagrams ?? []) this.arrive(datagram);',
+    'deferred?.datagrams.length;',
   ],
   [
     'in-flight-datagram-survives-link-failure',
@@ -100,10 +100,10 @@ export const ENGINES = [
     'Math.min(index + 1, all - 1)',
   ],
   [
-    'event-one-revolution-ahead-fires-early',
-    'emulated/timing-wheel.ts',
-    'time >= this.start + SLOT_COUNT',
-    'time > this.start + SLOT_COUNT',
+    'skipped-greetings-lose-their-arrival-time',
+    'emulated/simulator.ts',
+    'core.advanceTo(at).receive(',
+    'core.advanceTo(this.now).receive(',
   ],
   [
     'lost-own-rumor-hides-later-rumors',

@@ -143,6 +143,8 @@ export interface Engine {
   checkFault?(fault: LinkFault): void;
   /** Maximum error when comparing timestamps of different nodes, in milliseconds. Absent if all nodes share a clock. */
   readonly clockError?: number;
+  /** Number and total size, without headers, of all datagrams since startup. Only the emulated engine counts them. */
+  readonly sent?: { readonly packets: number; readonly bytes: number };
   /** Returns the reason why a node exited unexpectedly, if known. */
   failureOf?(node: number): string | undefined;
   /** Stops all nodes within 2 s and removes all temporary resources. Attached nodes are detached instead of stopped. */

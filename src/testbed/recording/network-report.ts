@@ -57,6 +57,11 @@ export interface NetworkReport {
   readonly residue: number;
   /** Datagrams sent since the end of the warm-up, by packet kind. Byte counts exclude headers. */
   readonly traffic: readonly Traffic[];
+  /**
+   * Datagrams sent before the end of the warm-up, most of them the Statuses with which nodes greet their peers. No
+   * other figure includes them. Undefined on real sockets, where nodes start sending before the recording begins.
+   */
+  readonly warmUpTraffic: Omit<Traffic, 'kind'> | undefined;
   /** Number of datagrams lost on links. */
   readonly packetsLost: number;
   /**
@@ -71,8 +76,8 @@ export interface NetworkReport {
   /** Distribution of the traffic that each node sent, in datagrams and in bytes including headers. */
   readonly load: { readonly packets: Distribution | undefined; readonly bytes: Distribution | undefined };
   readonly lowerBounds: LowerBounds;
-  /** Properties of the initial topology: degree, diameter and connected components. */
-  readonly graph: GraphMeasures;
+  /** Properties of the initial topology, such as its diameter. Present only if the report will show them. */
+  readonly graph?: GraphMeasures;
   /** Rumors that a node accepted out of order or more than once. */
   readonly outOfOrder: ReturnType<Recorder['order']['report']>;
   readonly actions: readonly RecordedAction[];
@@ -110,7 +115,7 @@ export interface ReportContext {
   readonly linkHistory: LinkHistory;
   /** Minimum delay of a link, in milliseconds. */
   readonly minDelay: number;
-  readonly graph: GraphMeasures;
+  readonly warmUpTraffic?: NetworkReport['warmUpTraffic'];
 }
 
 const COVERAGE_FRACTIONS = [0.1, 0.5, 0.9, 0.95, 0.99, 1];
@@ -144,6 +149,7 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
     curve: coverageCurve(ages, expected),
     residue: expected === 0 ? 0 : 1 - ages.length / expected,
     traffic: load.traffic(),
+    warmUpTraffic: context.warmUpTraffic,
     packetsLost: load.lost,
     perDelivery: perDelivery(load, deliveries),
     redundancy: divideByDeliveries(Math.max(0, load.payloadsArrived - recorder.usefulDatagrams), deliveries),
@@ -156,7 +162,6 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
       payloads: Math.max(0, upNodes.length - 1) * rumors.length,
       ...pathLowerBounds(recorder, context),
     },
-    graph: context.graph,
     outOfOrder: order.report(),
     actions: recorder.actions,
     customMetrics: recorder.customMetrics.report(),

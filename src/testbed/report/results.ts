@@ -6,7 +6,7 @@
 //
 // The overall outcome is FAIL if any run failed, otherwise INVALID if any run was invalid, and otherwise PASS.
 
-import { formatNumber } from '../../core/format.js';
+import { formatCount, formatNumber } from '../../core/format.js';
 import type { MachineReport } from '../checker/machine/machine-monitor.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';
@@ -254,13 +254,18 @@ export function computeCoverageCurve(runs: Reports, end = maxDeliveryLatency(run
   return { step, mean: all((of) => of.mean), p10: all(({ p10 }) => p10), p90: all(({ p90 }) => p90) };
 }
 
-/**
- * Returns a note for the report if the strategy accepts rumors out of order, which changes how deliveries are counted.
- */
-export function deliveryOrderNotes(runs: Reports): readonly string[] {
-  return runs[0]?.report.order === 'any'
-    ? ['rumors count as delivered on arrival because the dissemination strategy accepts them out of order']
-    : [];
+/** Returns notes on what the figures of a report count: the warm-up traffic that they omit, and the delivery order. */
+export function measurementNotes(runs: Reports): readonly string[] {
+  const notes: string[] = [];
+  const packets = medianOf(runs, ({ warmUpTraffic }) => warmUpTraffic?.packets ?? 0);
+  const bytes = medianOf(runs, ({ warmUpTraffic }) => warmUpTraffic?.bytes ?? 0);
+  if (packets > 0)
+    notes.push(
+      `warm-up traffic, not included in the other figures: ${formatCount(Math.round(packets), 'packet')}, ${formatCount(Math.round(bytes), 'byte')}`,
+    );
+  if (runs[0]?.report.order === 'any')
+    notes.push('rumors count as delivered on arrival because the dissemination strategy accepts them out of order');
+  return notes;
 }
 
 /** Returns the highest delivery latency in any of the runs, in milliseconds. */

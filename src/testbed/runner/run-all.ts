@@ -23,6 +23,8 @@ interface RunAllOptions {
   readonly digest?: boolean;
   /** Whether to check invariants after every step of every node. */
   readonly invariants?: boolean;
+  /** Whether the reports include the metrics of the topology, which are slow to compute. */
+  readonly shouldMeasureGraph?: boolean;
   readonly signal?: AbortSignal;
   /** Called with the progress of a run's setup. */
   readonly onSetUpProgress?: (run: number, progress: BuildProgress) => void;
@@ -98,7 +100,8 @@ async function runOne(
   try {
     const outcome = await network.run(signal, (progress) => onProgress?.(number, progress));
     const seconds = (performance.now() - startedAt) / 1_000;
-    const run = { seed, ...outcome, seconds, ...(digest !== undefined && { digest: digest.hex() }) };
+    const report = { ...outcome.report, ...(options.shouldMeasureGraph === true && { graph: network.measureGraph() }) };
+    const run = { seed, ...outcome, report, seconds, ...(digest !== undefined && { digest: digest.hex() }) };
     options.onRunEnd?.(network, run);
     return run;
   } finally {

@@ -26,7 +26,7 @@ import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
-import type { Links } from '../scenario/topology/links.js';
+import { countLinks, type Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
 import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
@@ -75,6 +75,8 @@ export class ScenarioRunner {
   private readonly generator: WorkloadGenerator;
   private readonly linkHistory: LinkHistory;
   private graphMeasures: GraphMeasures | undefined;
+  /** The datagrams that were sent before the recording started. */
+  private warmUpTraffic: NetworkReport['warmUpTraffic'];
   private stopRecording: () => void = () => {};
   /** Reports whether the running nodes have converged. Paused nodes are ignored. */
   private readonly isConverged: () => boolean;
@@ -209,7 +211,7 @@ export class ScenarioRunner {
       upNodes: this.upNodes(),
       linkHistory,
       minDelay: this.minLinkDelay,
-      graph: this.graphStatistics,
+      warmUpTraffic: this.warmUpTraffic,
     });
   }
 
@@ -270,6 +272,11 @@ export class ScenarioRunner {
     );
   }
 
+  /** Returns the metrics of the initial topology. The first call searches the graph from many nodes, which is slow. */
+  measureGraph(): GraphMeasures {
+    return (this.graphMeasures ??= measureGraph(this.parts.links));
+  }
+
   get initialLinks(): Links {
     return this.parts.links;
   }
@@ -298,18 +305,15 @@ export class ScenarioRunner {
   /** Minimum delay of any link, in milliseconds. */
   private get minLinkDelay(): number {
     return (
-      minimumDelay(this.scenario.links) + minimumPerLinkDelay(this.scenario.describedLinks, this.graphStatistics.links)
+      minimumDelay(this.scenario.links) +
+      minimumPerLinkDelay(this.scenario.describedLinks, countLinks(this.parts.links))
     );
-  }
-
-  /** Statistics of the initial topology. They are computed lazily because they need a graph search from many nodes. */
-  private get graphStatistics(): GraphMeasures {
-    return (this.graphMeasures ??= measureGraph(this.parts.links));
   }
 
   /** Discards the recorded data and starts recording again from the current time. */
   private restartRecording(): void {
     this.stopRecording();
+    this.warmUpTraffic = this.engine.sent && { ...this.engine.sent };
     this.startedAt = this.engine.time.now;
     this.recorder = this.createRecorder();
     this.parts.measures.restart(this.engine.time);

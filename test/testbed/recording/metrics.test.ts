@@ -13,11 +13,9 @@ import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { distribution, mean, percentile } from '../../../src/testbed/recording/statistics.js';
 import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
 import { CompleteGraph } from '../../../src/testbed/scenario/topology/links.js';
-import { measureGraph } from '../../../src/testbed/scenario/topology/measures.js';
 import { linksBetween } from '../../support/graphs.js';
 
 const LINKS = linksBetween(4, [0, 1, 1, 2, 2, 3]);
-const GRAPH = measureGraph(LINKS);
 
 function contextWith(upNodes: readonly number[], more: Partial<ReportContext> = {}): ReportContext {
   return {
@@ -27,7 +25,6 @@ function contextWith(upNodes: readonly number[], more: Partial<ReportContext> = 
     upNodes,
     linkHistory: new LinkHistory(LINKS),
     minDelay: 20,
-    graph: GRAPH,
     ...more,
   };
 }

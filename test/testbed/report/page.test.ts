@@ -64,7 +64,13 @@ async function runStrategy(
   const scenario = { ...COMPARED, strategy, ...changes };
   const gathered: ChartData[] = [];
   const onRunEnd = (network: ReportSource) => void gathered.push(collectChartData(network));
-  const results = await runScenarioRepeatedly(scenario, { engine: 'emulated', seed, runs, onRunEnd });
+  const results = await runScenarioRepeatedly(scenario, {
+    engine: 'emulated',
+    seed,
+    runs,
+    onRunEnd,
+    shouldMeasureGraph: true,
+  });
   return { title: strategy, scenario, ...results, chartData: gathered[0], samples: [] };
 }
 

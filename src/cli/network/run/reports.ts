@@ -27,11 +27,11 @@ import { formatProvenance, type Provenance } from '../../../testbed/report/prove
 import {
   computeCoverageCurve,
   customMetricTable,
-  deliveryOrderNotes,
   findFailedAssertions,
   formatMedian,
   formatMetric,
   hasOnlyCustomMetrics,
+  measurementNotes,
   medianOf,
   metricDistribution,
   outcomeOf,
@@ -113,7 +113,7 @@ function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
       : []),
     formatCoverage(strategy),
     ...formatClockAccuracy(strategy),
-    ...deliveryOrderNotes(runs),
+    ...measurementNotes(runs),
     '',
   ];
   const lines = [
@@ -335,7 +335,7 @@ function formatComparison(strategies: AllStrategies, provenance: Provenance): st
     `${BEST_MARKER.trim()} best value${first.runs.length === 1 ? '' : ' (median across runs)'}`,
     '',
     ...formatCurves(strategies),
-    ...strategies.flatMap(({ title, runs }) => deliveryOrderNotes(runs).map((remark) => `${title}: ${remark}`)),
+    ...strategies.flatMap(({ title, runs }) => measurementNotes(runs).map((remark) => `${title}: ${remark}`)),
     '',
     ...strategies.flatMap(formatStrategy),
     ...collectScenarioNotes(...strategies.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),

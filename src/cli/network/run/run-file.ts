@@ -151,6 +151,7 @@ async function runVariant(
   try {
     const runs = await runScenarioRepeatedly(scenario, {
       ...flags,
+      shouldMeasureGraph: flags.json !== undefined || flags.html !== undefined,
       observersOf: (number) => trafficFiles.createObservers(title, number),
       signal: io.stopSignal(),
       onSetUpProgress: (run, { unit, count }) =>

@@ -2,7 +2,6 @@
 //
 // This file implements the `Engine` commands and queries: node lifecycle, links and publishing. The base class in
 // simulator.ts processes the events, and virtual-time.ts decides when time advances.
-import { appendItem, EMPTY } from '../../../core/collections.js';
 import { Node, type NodeOptions } from '../../../core/node.js';
 import type { Connections, Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -33,10 +32,11 @@ import type {
 import { deriveNodeRandom, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
+import { isPassive } from './greetings.js';
 import { MemoryDisk } from './memory-disk.js';
 import { NodeAddresses } from './node-addresses.js';
 import { createPeerList, EmulatedSignatures } from './node-options.js';
-import type { LinkChange } from './node-table.js';
+import { DeferredInputs, type LinkChange } from './node-table.js';
 import { type EmulatedOptions, Simulator } from './simulator.js';
 import type { StdioNodeHost, StdioNodeLifecycle } from './stdio-manager.js';
 import { VirtualTime } from './virtual-time.js';
@@ -159,18 +159,18 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async resume(index: number): Promise<void> {
-    const { datagrams } = this.nodes.change(index, ['paused'], 'up');
+    const { deferred } = this.nodes.change(index, ['paused'], 'up');
     this.resumeWithMemory(index, 'resumed');
-    for (const datagram of datagrams) this.arrive(datagram);
+    for (const datagram of deferred?.datagrams ?? []) this.arrive(datagram);
   }
 
   /** Resumes a node whose state is intact, and delivers the disk completions and link changes that were deferred. */
   private resumeWithMemory(index: number, change: NodeStateChange): void {
     const node = this.nodes.at(index);
-    const { completions: answers, changes } = node;
-    [node.completions, node.changes, node.datagrams] = [EMPTY, EMPTY, EMPTY];
+    const { completions, changes } = node.deferred ?? new DeferredInputs();
+    node.deferred = undefined;
     this.note(`up ${index} kept`);
-    for (const completion of answers) this.schedule(index, 0, completion);
+    for (const completion of completions) this.schedule(index, 0, completion);
     this.wake(index);
     for (const each of changes) this.changeNode(index, each);
     this.reportChange(index, change);
@@ -178,7 +178,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
 
   private halt(index: number, from: readonly NodeState[], to: NodeState): void {
     const node = this.nodes.change(index, from, to);
-    node.datagrams = EMPTY;
+    if (node.deferred !== undefined) node.deferred.datagrams = [];
     this.note(`down ${index}`);
     node.control?.markClosed();
     this.stdioNodes?.onDown(index);
@@ -221,6 +221,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
     while (node.program?.advanceTo(this.now).start() === false) yield { unit: 'nodes', count: index };
+    const isAudited = this.invariants !== undefined || this.options.audit?.digest !== undefined;
+    node.greetings = !this.hasPrograms && !isAudited && isPassive(options) ? [] : undefined;
     this.flush(node);
     this.logDisks?.attach(index);
   }
@@ -294,7 +296,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const peer = this.peer(change.other);
     if (node.state === 'up')
       this.runStep(index, (core) => void (change.isLinked ? core.addPeer(peer) : core.removePeer(peer)));
-    else if (node.state !== 'removed') node.changes = appendItem(node.changes, change);
+    else if (node.state !== 'removed') (node.deferred ??= new DeferredInputs()).changes.push(change);
   }
 
   private addLink(a: number, b: number): void {
@@ -329,7 +331,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
     // The other node may not have been created yet. If so, it will list this node as a peer when it starts.
     const core: Node | undefined = this.node(other);
-    const deferred = this.nodes.at(other).changes.findLast((change) => change.other === index);
+    const deferred = this.nodes.at(other).deferred?.changes.findLast((change) => change.other === index);
     const isKnown = deferred?.isLinked ?? (core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0);
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
   }
@@ -417,7 +419,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
    */
   control(index: number): EmulatedNodeControl | undefined {
     if (this.externalNode(index) !== undefined) return undefined;
-    const node = this.nodes.at(index);
+    const node = this.activate(index);
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
     node.control = new EmulatedNodeControl(index, this.infoOf(index), node.counters, this);

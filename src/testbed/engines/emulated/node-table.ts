@@ -1,6 +1,5 @@
 // The node table of an emulated network. Each node has a slot that holds the node's current instance and the
 // simulator's bookkeeping, which outlives restarts. The table finds slots by index and by name.
-import { EMPTY } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -24,6 +23,8 @@ export function encodeDatagram(datagram: Datagram): Uint8Array {
 
 /** A datagram that has been sent but not yet delivered. */
 export interface DatagramInTransit {
+  /** Virtual time of the arrival, in milliseconds. */
+  readonly at: number;
   readonly to: number;
   readonly from: number;
   readonly datagram: Datagram;
@@ -47,16 +48,22 @@ export interface LinkChange {
   readonly isLinked: boolean;
 }
 
+/** The inputs that wait for a paused or crashed node to come back with its state intact. */
+export class DeferredInputs {
+  readonly changes: LinkChange[] = [];
+  /** Completed disk operations. */
+  readonly completions: NodeStep[] = [];
+  /** Datagrams that arrived while the node was paused. */
+  datagrams: DatagramInTransit[] = [];
+}
+
 /** The address of an emulated node. `port` is the node's index. */
 export class VirtualPeer implements Peer {
   readonly host = 'virtual';
   constructor(readonly port: number) {}
 }
 
-/**
- * Sentinel wake-up time for a node that has no wake-up scheduled. The value is -1 instead of Infinity because V8 stores
- * small integers inline, whereas Infinity would cost a heap allocation per node.
- */
+/** Wake-up time of a node that has no wake-up scheduled. */
 export const NO_WAKE_TIME = -1;
 
 /** The emulator's record of one node: the current instance and the state that outlives restarts. */
@@ -82,12 +89,10 @@ export class EmulatedNodeSlot {
   replacedTime = NO_WAKE_TIME;
   /** Log position up to which accepted rumors have been reported to observers. */
   reportedPosition = 0;
-  /** Link changes that were deferred while the node was not up. */
-  changes: readonly LinkChange[] = EMPTY;
-  /** Disk completions that were deferred while the node was not up. */
-  completions: readonly NodeStep[] = EMPTY;
-  /** Datagrams that arrived while the node was paused. */
-  datagrams: readonly DatagramInTransit[] = EMPTY;
+  /** Inputs that arrived while the node was not up, or undefined if there are none. */
+  deferred: DeferredInputs | undefined;
+  /** Greetings that the node has not processed yet, or undefined if it must process each on arrival (greetings.ts). */
+  greetings: DatagramInTransit[] | undefined;
   /** The interface through which the API controls the node. Created on first use. */
   control: EmulatedNodeControl | undefined;
   counters: PacketCounters | undefined;
@@ -104,7 +109,7 @@ export class EmulatedNodeSlot {
     this.instance++;
     this.startedAt = now;
     this.reportedPosition = 0;
-    [this.changes, this.completions] = [EMPTY, EMPTY];
+    this.deferred = undefined;
     this.counters &&= new PacketCounters();
     this.fileDisk = undefined;
   }

@@ -13,7 +13,6 @@
 //
 // - If a node is up, a wake-up is queued at or before its next deadline.
 // - A node that is not up runs no steps. Its inputs are deferred or dropped.
-import { appendItem } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
@@ -29,18 +28,16 @@ import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
+import { TimeQueue } from '../time-queue.js';
+import { isGreeting } from './greetings.js';
 import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
 import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './node-table.js';
-import { EmulatedNodeTable, encodeDatagram, NO_WAKE_TIME } from './node-table.js';
+import { DeferredInputs, EmulatedNodeTable, encodeDatagram, NO_WAKE_TIME } from './node-table.js';
 import type { StdioNodeSupport } from './stdio-manager.js';
-import { TimingWheel } from './timing-wheel.js';
 
-/**
- * A queued event. A wake-up is represented by just the node's index. Wake-ups make up half of all events, so allocating
- * an object for each one would add about 10% to the run time.
- */
+/** A queued event: the index of a node to wake up, a datagram or a disk completion. */
 type SimulatedEvent = number | DatagramInTransit | (() => void);
 
 /**
@@ -80,6 +77,10 @@ export abstract class Simulator implements Outbox {
   events = 0;
   /** Whether the last `runUntil` stopped at its event limit, so that events at the current time may remain. */
   isInterrupted = false;
+  /** Number and total size of the datagrams that nodes have sent so far. The size excludes IP and UDP headers. */
+  readonly sent = { packets: 0, bytes: 0 };
+  /** Whether a node is receiving the greetings that it skipped. No observer wanted their events when they arrived. */
+  private isCatchingUp = false;
   /** Sum of the `COSTS` so far. */
   private extraWork = 0;
   readonly observers = new NetworkObservers();
@@ -87,12 +88,11 @@ export abstract class Simulator implements Outbox {
   protected readonly nodes: EmulatedNodeTable;
   protected readonly links: LinkTable;
   protected readonly invariants: InvariantChecker | undefined;
-  private readonly queue = new TimingWheel<SimulatedEvent>();
+  private readonly queue = new TimeQueue<SimulatedEvent>();
   /** Index of the node that is executing the current step. */
   protected current = 0;
   /** The packets that the current node has sent during the current step. */
   private readonly outgoing = new BundlingQueue();
-  private readonly sizes = new PacketSizeCache();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
   /** Observers of raw datagrams. If there are any, all datagrams are encoded to bytes. */
@@ -124,7 +124,7 @@ export abstract class Simulator implements Outbox {
 
   /** Returns the protocol core of a built-in node. Callers must not modify the node. */
   node(index: number): Node {
-    return this.nodes.at(index).core;
+    return this.activate(index).core;
   }
 
   /** Returns a node's address. Repeated calls return the same object. */
@@ -188,14 +188,38 @@ export abstract class Simulator implements Outbox {
   protected arrive(arrival: DatagramInTransit): void {
     const { to, from, datagram, sent, bytes } = arrival;
     const node = this.nodes.at(to);
-    if (node.state === 'paused' && node.datagrams.length < MAX_BUFFERED_DATAGRAMS)
-      node.datagrams = appendItem(node.datagrams, arrival);
-    if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
+    if (node.state === 'paused' && (node.deferred ??= new DeferredInputs()).datagrams.length < MAX_BUFFERED_DATAGRAMS)
+      node.deferred.datagrams.push(arrival);
+    if (node.state !== 'up') return;
+    if (node.greetings === undefined || !this.canSkipStep(arrival, node))
+      return this.deliver(to, from, datagram, bytes, sent);
+    this.events++;
+    node.greetings.push(arrival);
+  }
+
+  /** Returns whether a datagram for an idle node is a greeting that needs no step of its own. See greetings.ts. */
+  private canSkipStep({ to, datagram, at }: DatagramInTransit, node: EmulatedNodeSlot): boolean {
+    const isTimerDue = node.wakeTime !== NO_WAKE_TIME && node.wakeTime < at + 1;
+    const isObserved = node.counters !== undefined || this.observers.wants('status') || this.observers.wants('in-sync');
+    return !isTimerDue && !isObserved && isGreeting(datagram) && this.links.unchanged(to) !== undefined;
+  }
+
+  /** Returns a node's slot for reading or running the node. The node first receives the greetings that it skipped. */
+  protected activate(index: number): EmulatedNodeSlot {
+    const node = this.nodes.at(index);
+    const { greetings, core } = node;
+    if (greetings === undefined) return node;
+    node.greetings = undefined;
+    this.isCatchingUp = true;
+    for (const { at, from, datagram, bytes } of greetings)
+      core.advanceTo(at).receive(datagram as Packet, this.peer(from), bytes);
+    this.isCatchingUp = false;
+    return node;
   }
 
   /** Delivers a datagram to a node immediately. `sent` is the datagram before any corruption. */
   deliver(to: number, from: number, datagram: Datagram, bytes: number, sent = datagram): void {
-    const node = this.nodes.at(to);
+    const node = this.activate(to);
     const { core, program } = node;
     this.events++;
     this.extraWork += bytes * COSTS.deliveredByte;
@@ -222,7 +246,7 @@ export abstract class Simulator implements Outbox {
 
   /** Handles a queued wake-up, which may be stale. If the node's deadline has moved, the wake-up is rescheduled. */
   private wakeIfDue(index: number): void {
-    const node = this.nodes.at(index);
+    const node = this.activate(index);
     if (node.wakeTime !== this.now) return;
     node.wakeTime = NO_WAKE_TIME;
     if (node.state !== 'up') return;
@@ -238,7 +262,7 @@ export abstract class Simulator implements Outbox {
 
   /** Runs `action` as one step of a node. All inputs other than datagrams use this method. */
   protected runStep<T>(index: number, action: (core: Node, node: EmulatedNodeSlot) => T): T {
-    const node = this.nodes.at(index);
+    const node = this.activate(index);
     const { core } = node;
     const { vectorVersion } = core;
     this.current = index;
@@ -294,7 +318,7 @@ export abstract class Simulator implements Outbox {
   schedule(index: number, ms: number, completion: NodeStep): void {
     this.queue.put(roundToMicroseconds(this.now + ms), () => {
       const node = this.nodes.at(index);
-      if (node.state !== 'up') node.completions = appendItem(node.completions, completion);
+      if (node.state !== 'up') (node.deferred ??= new DeferredInputs()).completions.push(completion);
       else this.runStep(index, completion);
       if (node.state === 'up' && this.logDisks?.hasFailed(index) === true) this.shutDown(index);
     });
@@ -310,7 +334,7 @@ export abstract class Simulator implements Outbox {
   }
 
   sizeOf(packet: Packet | Bundle): number {
-    return this.sizes.of(packet);
+    return encodedSize(packet);
   }
 
   private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
@@ -333,6 +357,8 @@ export abstract class Simulator implements Outbox {
   private sendCopy(datagram: Datagram, to: number, bytes: number): void {
     const { now, current: from, links, observers, behavior } = this;
     this.extraWork += COSTS.sentDatagram;
+    this.sent.packets++;
+    this.sent.bytes += bytes;
     const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
     const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));
@@ -353,7 +379,9 @@ export abstract class Simulator implements Outbox {
     if (delay === DROP) return;
     const change = behavior.changeOf(from, to, now);
     const arriving = change === undefined ? datagram : change(encodeDatagram(datagram));
-    this.queue.put(roundToMicroseconds(now + delay), {
+    const at = roundToMicroseconds(now + delay);
+    this.queue.put(at, {
+      at,
       to,
       from,
       datagram: arriving,
@@ -369,6 +397,7 @@ export abstract class Simulator implements Outbox {
   }
 
   wants(kind: EventKind): boolean {
+    if (this.isCatchingUp) return false;
     if (this.digest !== undefined || kind === 'peer-discovered' || this.observers.wants(kind)) return true;
     return (
       (kind === 'client' && this.invariants !== undefined) || this.nodes.at(this.current).control?.wants(kind) === true
@@ -404,34 +433,6 @@ export abstract class Simulator implements Outbox {
       if (kind === 'rumor') this.observers.onAccepted(at, index, origin, id, receivedFrom?.port ?? -1);
     }
     node.reportedPosition = log.next;
-  }
-}
-
-/**
- * Number of slots in the cache of encoded Status sizes. The length of the version vector selects the slot, so
- * collisions are rare unless many new origins appear at once.
- */
-const STATUS_SLOT_COUNT = 16;
-
-/**
- * A small cache of encoded packet sizes, keyed by object identity. The cache works because nodes share rumor objects
- * and identical version vectors.
- *
- * While the first rumor from a new origin spreads, version vectors with and without that origin are both in flight. A
- * Status therefore gets a slot based on its length, so that the two vectors do not evict each other. All other packets
- * share the last slot.
- */
-class PacketSizeCache {
-  private readonly slots = Array.from({ length: STATUS_SLOT_COUNT + 1 }, () => ({
-    packet: undefined as object | undefined,
-    bytes: 0,
-  }));
-
-  of(packet: Packet | Bundle): number {
-    const slot = this.slots[packet.kind === 'status' ? packet.want.length % STATUS_SLOT_COUNT : STATUS_SLOT_COUNT]!;
-    if (packet !== slot.packet) slot.bytes = encodedSize(packet);
-    slot.packet = packet;
-    return slot.bytes;
   }
 }
 

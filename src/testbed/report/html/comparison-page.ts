@@ -7,7 +7,7 @@ import { seriesClass } from '../charts/theme.js';
 import { type ComparisonRow, compareStrategies, getCoverageCurveEndMs, type StrategyRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
-import { deliveryOrderNotes, formatMetric, hasOnlyCustomMetrics, metricDistribution, outcomeOf } from '../results.js';
+import { formatMetric, hasOnlyCustomMetrics, measurementNotes, metricDistribution, outcomeOf } from '../results.js';
 import { htmlPage, provenanceMarkup, type Section } from './page.js';
 import {
   assertionsSection,
@@ -49,7 +49,7 @@ function leadMarkup(strategies: Strategies): string {
 
 function outcomeMarkup({ title, passRate, runs }: StrategyRuns): string {
   const outcome = outcomeOf(passRate);
-  const remarks = deliveryOrderNotes(runs).map((remark) => `<p>${remark}</p>`);
+  const remarks = measurementNotes(runs).map((remark) => `<p>${remark}</p>`);
   return `<p class="outcome ${outcome === 'PASS' ? 'passed' : 'failed'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
 }
 

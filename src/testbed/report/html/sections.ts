@@ -17,12 +17,12 @@ import {
   computeCoverageCurve,
   customMetricCurve,
   customMetricTable,
-  deliveryOrderNotes,
   findFailedAssertions,
   formatMedian,
   formatMetric,
   getMetric,
   hasOnlyCustomMetrics,
+  measurementNotes,
   metricDistribution,
   outcomeOf,
   type Reports,
@@ -60,7 +60,7 @@ function leadMarkup(strategy: StrategyRuns): string {
   const medians = runs.length > 1 ? ` Unless stated otherwise, figures are medians of ${runs.length} runs.` : '';
   const overview = `${formatCount(scenario.nodes.length, 'node')}, ${rumors}, ${formatMedian(runs, 'deliveries')} deliveries, ${engine} engine.${medians}`;
   return (
-    outcomeMarkup(strategy) + [overview, ...deliveryOrderNotes(strategy.runs)].map((line) => `<p>${line}</p>`).join('')
+    outcomeMarkup(strategy) + [overview, ...measurementNotes(strategy.runs)].map((line) => `<p>${line}</p>`).join('')
   );
 }
 
@@ -268,6 +268,7 @@ function mapSection({ chartData }: StrategyRuns): Section | undefined {
 }
 
 export function graphSection({ runs: [run] }: StrategyRuns): Section {
+  if (run.report.graph === undefined) throw new Error('an HTML report needs runs with shouldMeasureGraph');
   const { nodes, links, degree, components, largestComponent, diameter, radius, meanDistance, clustering } =
     run.report.graph;
   const rows = [

@@ -156,7 +156,7 @@ export const getReport: NetworkHandler<'getReport'> = async ({ network, digest }
   const { report, result } = await network.evaluate(failures);
   return {
     report: toReportMessage(report),
-    json: JSON.stringify({ version: VERSION, ...report, result }),
+    json: JSON.stringify({ version: VERSION, ...report, graph: network.measureGraph(), result }),
     result: toResultMessage(result),
     digest: digest?.hex() ?? '',
   };

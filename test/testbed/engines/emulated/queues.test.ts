@@ -1,8 +1,7 @@
-// Tests the emulator's event queues, TimeQueue and TimingWheel.
+// Tests the emulator's event queues, TimeQueue and ActionQueue.
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { TimingWheel } from '../../../../src/testbed/engines/emulated/timing-wheel.js';
 import { ActionQueue } from '../../../../src/testbed/engines/emulated/virtual-time.js';
 import { TimeQueue } from '../../../../src/testbed/engines/time-queue.js';
 
@@ -41,24 +40,6 @@ test('TimeQueue accepts an earlier item while the items of a later time are bein
   queue.put(5, 'd');
   expect([queue.next, queue.take(2)]).toEqual([3, undefined]);
   expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
-});
-
-test('TimingWheel returns items in the same order as TimeQueue for integer, fractional, far-future and past times', () => {
-  const ahead = fc.constantFrom(-3, 0, 0.25, 0.75, 1, 2, 1_024, 2_047, 2_048, 2_049, 4_096, 2 ** 31);
-  const step = fc.record({ kind: fc.constantFrom('put', 'put', 'take', 'wait'), ms: ahead });
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
-      const [wheel, queue] = [new TimingWheel<number>(), new TimeQueue<number>()];
-      let now = 0;
-      for (const [name, { kind, ms }] of steps.entries()) {
-        if (kind === 'put') for (const each of [wheel, queue]) each.put(now + ms, name);
-        if (kind === 'wait') now = Math.max(now, Math.min(now + ms, queue.next));
-        const [seen, wanted] = [wheel, queue].map((each) => [kind === 'take' && each.take(now), each.next, each.size]);
-        expect(seen).toEqual(wanted);
-      }
-      while (queue.size > 0) expect(wheel.take(wheel.next)).toBe(queue.take(queue.next));
-    }),
-  );
 });
 
 test('ActionQueue runs actions by time and then by insertion order, skipping canceled actions', () => {
