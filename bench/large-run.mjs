@@ -6,12 +6,6 @@ const USAGE_REPORTER =
   'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
 
 /**
- * Raises V8's heap limit. A million nodes nearly fill the default of 4 GB, and the process would then spend most of its
- * time on garbage collection.
- */
-const HEAP_LIMIT_FLAG = '--max-old-space-size=8192';
-
-/**
  * Runs the network and returns its report and its resource usage.
  *
  * @param {...string} changes Values for `--set`.
@@ -26,16 +20,18 @@ export function runMillionNodes(...changes) {
     '-',
     ...changes.flatMap((change) => ['--set', change]),
   ];
-  const run = spawnSync(process.execPath, [HEAP_LIMIT_FLAG, '--import', USAGE_REPORTER, 'dist/peerster.cjs', ...args], {
+  const run = spawnSync(process.execPath, ['--import', USAGE_REPORTER, 'dist/peerster.cjs', ...args], {
     encoding: 'utf8',
     maxBuffer: 64 << 20,
   });
   if (run.status !== 0) throw new Error(run.stderr);
-  const { maxRSS, userCPUTime, systemCPUTime } = JSON.parse(run.stderr.trim().split('\n').at(-1) ?? '');
+  // The command and its worker process each print one line.
+  /** @type {NodeJS.ResourceUsage[]} */
+  const usages = run.stderr.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
   const cost = {
     seconds: (performance.now() - startedAt) / 1_000,
-    cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
-    mebibytes: maxRSS / 1_024,
+    cpuSeconds: usages.reduce((sum, usage) => sum + usage.userCPUTime + usage.systemCPUTime, 0) / 1e6,
+    mebibytes: usages.reduce((sum, usage) => sum + usage.maxRSS, 0) / 1_024,
   };
   /** @type {import('../src/testbed/recording/network-report.js').NetworkReport} */
   const report = JSON.parse(run.stdout).runs[0].report;

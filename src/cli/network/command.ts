@@ -30,8 +30,9 @@ import type { RunFlags } from './read-network-file.js';
 import type { RenderFlags } from './render.js';
 import type { ServeFlags } from './serve.js';
 import type { ShrinkFlags } from './shrink.js';
-import { createSweepParser, createSweepWorkerParser } from './sweep/parser.js';
+import { createSweepParser } from './sweep/parser.js';
 import type { UpFlags } from './up.js';
+import { createWorkerParser } from './worker.js';
 
 const networkSubcommands = commanderCommand((io) => {
   const parser = new Parser('peerster network')
@@ -49,7 +50,7 @@ const networkSubcommands = commanderCommand((io) => {
     .addCommand(shrinkParser(io))
     .addCommand(renderParser(io));
   for (const each of networkClientParsers(io)) parser.addCommand(each);
-  return parser.addCommand(createSweepWorkerParser(), { hidden: true });
+  return parser.addCommand(createWorkerParser(), { hidden: true });
 });
 
 /** The `peerster network` command. */
@@ -427,7 +428,7 @@ export function createRunParser(io: Io): Parser {
     )
     .argument('<file>', 'network file, or - for standard input')
     .addOption(firstSeedOption())
-    .option('--runs <number>', 'number of runs', integerParser(1, 100_000), 1)
+    .option('--runs <number>', 'number of runs; emulated runs use all CPU cores', integerParser(1, 100_000), 1)
     .option(
       '--repeat <number>',
       'repeat the run this many times with the same seed and print the pass rate with its 95% confidence interval (local and processes engines)',

@@ -18,13 +18,14 @@ import {
   type Side,
   type TraceEntry,
 } from '../../testbed/runner/diff/diff-runs.js';
+import type { Task } from '../../testbed/runner/workers/worker-process.js';
 import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../testbed/scenario/strategy.js';
 import { formatOverride, parseAssignment } from '../../testbed/scenario/yaml/overrides.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
-import { formatRounded, ProgressLine } from '../output/format-values.js';
+import { formatRounded } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
 import {
   formatRunCommand,
@@ -37,6 +38,7 @@ import {
   resolveRunFlags,
 } from './read-network-file.js';
 import { formatViolation } from './run/reports.js';
+import { withWorkerPool } from './with-worker-pool.js';
 
 /** Exit status if the runs differ, as in diff(1). */
 const RUNS_DIFFER_STATUS = 1;
@@ -82,23 +84,23 @@ function writeJson(file: string, text: string, io: Io): void {
   }
 }
 
-async function simulateRuns(runs: RunPair<RequestedRun>, io: Io): Promise<RunsDiff> {
-  const progressLine = new ProgressLine(io);
-  const signal = io.stopSignal();
-  try {
-    return await diffRuns(runs, {
+export const DIFF_TASK: Task<RunPair<RunToCompare>, RunsDiff> = {
+  name: 'diff',
+  execute: (runs, { signal, onProgress }) =>
+    diffRuns(runs, {
       signal,
-      onProgress: ({ ms, limit }) => {
-        if (progressLine.isDue())
-          progressLine.show(`simulated ${formatRounded(ms)} ms (limit: ${formatRounded(limit)} ms)`);
-      },
-    });
+      onProgress: ({ ms, limit }) =>
+        onProgress(() => `simulated ${formatRounded(ms)} ms (limit: ${formatRounded(limit)} ms)`),
+    }),
+};
+
+async function simulateRuns(runs: RunPair<RequestedRun>, io: Io): Promise<RunsDiff> {
+  const scenarios = runs.map(({ scenario }) => scenario);
+  try {
+    return await withWorkerPool({ scenarios, engine: 'emulated' }, io, (pool) => pool.execute(DIFF_TASK, runs));
   } catch (error) {
-    throw new UsageError(signal.aborted ? 'interrupted before both runs finished' : (error as Error).message, {
-      cause: error,
-    });
-  } finally {
-    progressLine.clear();
+    const message = io.stopSignal().aborted ? 'interrupted before both runs finished' : (error as Error).message;
+    throw new UsageError(message, { cause: error });
   }
 }
 

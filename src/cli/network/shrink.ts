@@ -10,13 +10,13 @@ import { type Counterexample, renderCounterexample } from '../../testbed/runner/
 import type { ShrinkSearch } from '../../testbed/runner/shrink/search.js';
 import type { FailurePoint } from '../../testbed/runner/shrink/shrink.js';
 import { type ShrinkResult, shrink, sizeOf } from '../../testbed/runner/shrink/shrink.js';
+import type { Task } from '../../testbed/runner/workers/worker-process.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../testbed/scenario/yaml/write/network-file.js';
 import { parseDurationMs } from '../commander-command.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ErrorWithHint, type Io, UsageError, writeOutput } from '../io.js';
-import { ProgressLine } from '../output/format-values.js';
 import type { ProgramFlags } from './options.js';
 import type { RunFlags } from './read-network-file.js';
 import {
@@ -27,6 +27,7 @@ import {
   readNetworkText,
   toFileName,
 } from './read-network-file.js';
+import { withWorkerPool } from './with-worker-pool.js';
 
 /**
  * Searches for the smallest network that fails in the same way as `file`, and writes it to a new network file. If no
@@ -40,7 +41,7 @@ export async function shrinkNetworkFile(file: string, flags: ShrinkFlags, io: Io
   const to = flags.output ?? requireUnusedPath(`${toFileName(scenario.name)}-minimal.yaml`);
   checkOutputPath(to, file);
   const seed = flags.seed ?? scenario.seed ?? 1;
-  const result = await search(scenario, { seed, timeoutMs, invariants: flags.invariants === true }, io);
+  const result = await search({ scenario, seed, timeoutMs, invariants: flags.invariants === true }, io);
   if (result === undefined) {
     const command = `peerster network run ${formatShellWord(file)} --runs 100${formatScenarioFlags(flags)}`;
     throw new Error(
@@ -104,26 +105,35 @@ function write(to: string, text: string, io: Io): void {
   }
 }
 
-async function search(
-  scenario: Scenario,
-  options: { readonly seed: number; readonly timeoutMs: number; readonly invariants: boolean },
-  io: Io,
-): Promise<ShrinkResult | undefined> {
-  const progressLine = new ProgressLine(io);
-  const startedAt = performance.now();
-  const onTrial = ({ best, trialCount }: ShrinkSearch): void => {
-    const seconds = Math.round((performance.now() - startedAt) / 1_000);
-    if (progressLine.isDue())
-      progressLine.show(`${scenario.name}: reduced to ${formatSize(best)} after ${trialCount} runs (${seconds} s)`);
-  };
+interface ShrinkRequest {
+  readonly scenario: Scenario;
+  readonly seed: number;
+  readonly timeoutMs: number;
+  readonly invariants: boolean;
+}
+
+export const SHRINK_TASK: Task<ShrinkRequest, ShrinkResult | undefined> = {
+  name: 'shrink',
+  execute({ scenario, ...options }, { signal, onProgress }) {
+    const startedAt = performance.now();
+    const onTrial = ({ best, trialCount }: ShrinkSearch): void => {
+      const seconds = Math.round((performance.now() - startedAt) / 1_000);
+      onProgress(() => `${scenario.name}: reduced to ${formatSize(best)} after ${trialCount} runs (${seconds} s)`);
+    };
+    return shrink(scenario, { ...options, signal, onTrial });
+  },
+};
+
+async function search(request: ShrinkRequest, io: Io): Promise<ShrinkResult | undefined> {
+  const { scenario } = request;
   try {
-    return await shrink(scenario, { ...options, signal: io.stopSignal(), onTrial });
+    return await withWorkerPool({ scenarios: [scenario], engine: 'emulated' }, io, (pool) =>
+      pool.execute(SHRINK_TASK, request),
+    );
   } catch (error) {
     if (io.stopSignal().aborted)
       throw new Error(`${scenario.name}: interrupted before shrinking started`, { cause: error });
     throw error;
-  } finally {
-    progressLine.clear();
   }
 }
 

@@ -74,12 +74,17 @@ const UPDATE_INTERVAL_MS = 200;
 const PROGRESS_BAR_WIDTH = 30;
 
 /**
- * A line on standard error that is overwritten with each update. Nothing is shown unless standard error is a terminal.
+ * A line on standard error that is overwritten with each update. If standard error is not a terminal, an update is
+ * instead printed on its own line every `logIntervalMs` milliseconds, or never by default.
  */
 export class ProgressLine {
   private shownAt = 0;
+  private loggedAt = performance.now();
 
-  constructor(private readonly io: Io) {}
+  constructor(
+    private readonly io: Io,
+    private readonly logIntervalMs = Number.POSITIVE_INFINITY,
+  ) {}
 
   /** Reports whether enough time has passed since the last update to show another. */
   isDue(): boolean {
@@ -88,7 +93,11 @@ export class ProgressLine {
 
   show(text: string): void {
     this.shownAt = performance.now();
-    if (!this.io.isInteractive) return;
+    if (!this.io.isInteractive) {
+      if (this.shownAt - this.loggedAt < this.logIntervalMs) return;
+      this.loggedAt = this.shownAt;
+      return this.io.err(`${text}\n`);
+    }
     const line = `\r\u001B[K${text}`;
     if (this.io.progress === undefined) this.io.err(line);
     else this.io.progress(line);

@@ -6,8 +6,6 @@ import { invalidSetting } from '../../core/protocol/errors.js';
  * most of its time in garbage collection. See docs/studies/benchmarks.md for the measurements.
  */
 export const MIN_NODE_BYTES = 4_500;
-/** Heap size per emulated node at which garbage collection is no longer a bottleneck. */
-const RECOMMENDED_NODE_BYTES = 8_000;
 
 /**
  * Throws INVALID_SETTING if the emulated nodes would nearly fill the heap. Such a run would be slow and might run out
@@ -17,6 +15,6 @@ export function checkNodesFitInHeap(nodes: number, limit: number = getHeapStatis
   if (nodes * MIN_NODE_BYTES <= limit) return;
   const megabytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
   throw invalidSetting(
-    `${nodes.toLocaleString('en-US')} nodes do not fit in the heap limit of ${megabytes(limit).toLocaleString('en-US')} MiB; use fewer nodes, or set NODE_OPTIONS=--max-old-space-size=${megabytes(nodes * RECOMMENDED_NODE_BYTES)} if this machine has enough memory`,
+    `${nodes.toLocaleString('en-US')} nodes do not fit in the heap limit of ${megabytes(limit).toLocaleString('en-US')} MiB; use fewer nodes or a machine with more memory, and remove any --max-old-space-size option that lowers the limit`,
   );
 }

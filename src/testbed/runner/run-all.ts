@@ -28,6 +28,8 @@ interface RunAllOptions {
   readonly signal?: AbortSignal;
   /** Called with the progress of a run's setup. */
   readonly onSetUpProgress?: (run: number, progress: BuildProgress) => void;
+  /** Called with the elapsed part of a run's warm-up, in milliseconds. */
+  readonly onWarmUpProgress?: (run: number, ms: number) => void;
   readonly onProgress?: (run: number, progress: RunProgress) => void;
   /** Called at the end of a run, before its network is closed. */
   readonly onRunEnd?: (network: ScenarioRunner, run: ScenarioRun) => void;
@@ -37,9 +39,13 @@ interface RunAllOptions {
  * Runs a scenario repeatedly and summarizes the runs. Propagates errors from `openNetwork` and `ScenarioRunner.run`.
  */
 export async function runScenarioRepeatedly(scenario: Scenario, options: RunAllOptions): Promise<ScenarioRuns> {
-  const runs = (await runWithPrograms(scenario, options)) as ScenarioRuns['runs'];
-  const rate = passRateOf(runs.map(({ result }) => result.outcome));
-  return { engine: options.engine, runs, passRate: rate, summary: summarize(runs) };
+  return summarizeRuns(options.engine, await runWithPrograms(scenario, options));
+}
+
+/** Computes the pass rate and the summary of at least one run. */
+export function summarizeRuns(engine: EngineKind, finished: readonly ScenarioRun[]): ScenarioRuns {
+  const runs = finished as ScenarioRuns['runs'];
+  return { engine, runs, passRate: passRateOf(runs.map(({ result }) => result.outcome)), summary: summarize(runs) };
 }
 
 /** Executes all runs. External programs are built only once, and emulated runs reuse their processes if possible. */
@@ -98,7 +104,11 @@ async function runOne(
     setUp,
   });
   try {
-    const outcome = await network.run(signal, (progress) => onProgress?.(number, progress));
+    const outcome = await network.run(
+      signal,
+      (progress) => onProgress?.(number, progress),
+      (ms) => options.onWarmUpProgress?.(number, ms),
+    );
     const seconds = (performance.now() - startedAt) / 1_000;
     const report = { ...outcome.report, ...(options.shouldMeasureGraph === true && { graph: network.measureGraph() }) };
     const run = { seed, ...outcome, report, seconds, ...(digest !== undefined && { digest: digest.hex() }) };

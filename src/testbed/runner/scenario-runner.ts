@@ -120,12 +120,20 @@ export class ScenarioRunner {
    *
    * @throws The error of the first action that failed, or an AbortError if `signal` is aborted.
    */
-  async run(signal?: AbortSignal, onProgress: (progress: RunProgress) => void = () => {}): Promise<CheckedReport> {
+  async run(
+    signal?: AbortSignal,
+    onProgress: (progress: RunProgress) => void = () => {},
+    onWarmUp?: (ms: number) => void,
+  ): Promise<CheckedReport> {
     try {
-      await this.execute((progress) => {
-        onProgress(progress);
-        return false;
-      }, signal);
+      await this.execute(
+        (progress) => {
+          onProgress(progress);
+          return false;
+        },
+        signal,
+        onWarmUp,
+      );
     } catch (error) {
       if (error instanceof InvariantViolationError) return this.evaluate([error.message]);
       throw error;
@@ -148,10 +156,20 @@ export class ScenarioRunner {
   /**
    * Runs the warm-up, timeline and workload until the scenario ends or `shouldStop` returns true. Throws an AbortError
    * if `signal` is aborted.
+   *
+   * @param onWarmUp Called repeatedly with the elapsed part of the warm-up, in milliseconds.
    */
-  async execute(shouldStop: (progress: RunProgress) => boolean, signal?: AbortSignal): Promise<void> {
+  async execute(
+    shouldStop: (progress: RunProgress) => boolean,
+    signal?: AbortSignal,
+    onWarmUp?: (ms: number) => void,
+  ): Promise<void> {
     const { scenario, engine } = this;
-    await engine.time.until(() => false, scenario.warmUp, signal);
+    const reportWarmUp = (): boolean => {
+      onWarmUp?.(engine.time.now - this.startedAt);
+      return false;
+    };
+    await engine.time.until(reportWarmUp, scenario.warmUp, signal);
     // The timeline and workload need every node, so skip them if a node exited during the warm-up.
     if (this.timeline.exitedNodes().length === 0) {
       this.restartRecording(); // Discard anything that external programs published during the warm-up.

@@ -5,18 +5,15 @@
 // shrink the first failed run. With --sandbox, this process only builds the external programs, and an isolated child
 // process executes the runs.
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { formatCount, formatNumber } from '../../../core/format.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
-import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
 import type { ShiVizLog } from '../../../testbed/recording/capture/shiviz-log.js';
-import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
-import { customMetricsCsv, deliveryCsvRows } from '../../../testbed/report/exports.js';
+import { customMetricsCsv } from '../../../testbed/report/exports.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import {
   customMetricTable,
@@ -26,8 +23,8 @@ import {
   type ScenarioRuns,
 } from '../../../testbed/report/results.js';
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
-import { runScenarioRepeatedly } from '../../../testbed/runner/run-all.js';
-import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
+import { summarizeRuns } from '../../../testbed/runner/run-all.js';
+import type { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
 import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -42,7 +39,6 @@ import {
   rerunIsolated,
 } from '../../external-programs.js';
 import { ErrorWithHint, ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
-import { formatRounded, ProgressLine } from '../../output/format-values.js';
 import { findPlaygroundUrl } from '../../web-files.js';
 import {
   formatCommand,
@@ -57,12 +53,12 @@ import {
   type RunFlags,
   readNetworkText,
   resolveRunFlags,
-  type ScenarioVariant,
   type ScenarioVariants,
-  toFileName,
 } from '../read-network-file.js';
 import { formatShrinkCommand } from '../shrink.js';
+import { canUseWorkers, withWorkerPool } from '../with-worker-pool.js';
 import { writeReports, writeStartFailureReports } from './reports.js';
+import { executeRuns, RUN_TASK, type RunOutput, type RunRequest } from './run-task.js';
 
 /**
  * Runs a network file and writes the reports.
@@ -104,20 +100,68 @@ async function runVariants(
   flags: ResolvedRunFlags,
   io: Io,
 ): Promise<readonly [StrategyRuns, ...StrategyRuns[]]> {
-  const [first, ...others] = variants;
-  const rows: string[] = [];
-  const trafficFiles = await openTrafficFiles(first.scenario, flags);
+  const { scenario: base } = variants[0];
+  const { engine, shiviz } = flags;
+  const scenarios = variants.map(({ scenario }) => scenario);
+  const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, base.nodes.length);
+  // All runs append to the same ShiViz log, so they must execute in order.
+  const isLocal = clockLog !== undefined || !canUseWorkers(engine, scenarios);
+  const deliveries: string[] = [];
   try {
-    const programs = applyAndPrintRecipes(first.scenario.programs, io);
-    const runOne = ({ title, scenario }: ScenarioVariant) =>
-      runVariant({ title, scenario: { ...scenario, programs } }, flags, rows, trafficFiles, io);
-    const strategies: [StrategyRuns, ...StrategyRuns[]] = [await runOne(first)];
-    for (const variant of others) strategies.push(await runOne(variant));
-    return strategies;
+    const programs = applyAndPrintRecipes(base.programs, io);
+    return await withWorkerPool({ scenarios, engine, tasks: flags.runs, isLocal }, io, async (pool) => {
+      const strategies: StrategyRuns[] = [];
+      for (const { title, scenario: given } of variants) {
+        const scenario = { ...given, programs };
+        const request = {
+          title,
+          scenario,
+          flags,
+          first: 0,
+          count: flags.runs,
+          isFirstVariant: strategies.length === 0,
+        };
+        const outputs: RunOutput[] = [];
+        const onRunEnd = (output: RunOutput): void => {
+          outputs.push(output);
+          deliveries.push(output.deliveriesCsv);
+        };
+        if (isLocal)
+          await pool.execute(
+            { name: RUN_TASK.name, execute: (_, context) => executeRuns(request, context, onRunEnd, clockLog) },
+            undefined,
+          );
+        else await runInParallel(pool, request, onRunEnd);
+        const runs = summarizeRuns(
+          engine,
+          outputs.map(({ run }) => run),
+        );
+        const samples = outputs.map((output) => output.samples);
+        strategies.push({ title, scenario, ...runs, chartData: outputs[0]?.chartData, samples });
+      }
+      return strategies as [StrategyRuns, ...StrategyRuns[]];
+    });
+  } catch (error) {
+    if (io.stopSignal().aborted)
+      throw new Error(`${base.name}: interrupted before all runs finished`, { cause: error });
+    throw error instanceof PeersterError && error.code === 'UNSUPPORTED' ? new UsageError(error.message) : error;
   } finally {
-    trafficFiles.close();
-    if (flags.deliveries !== undefined) writeOutput(flags.deliveries, rows.join(''), io);
+    clockLog?.close();
+    if (flags.deliveries !== undefined) writeOutput(flags.deliveries, deliveries.join(''), io);
   }
+}
+
+/** Submits each run as a separate task. Results and errors are handled in run order, as if the runs were sequential. */
+async function runInParallel(
+  pool: WorkerPool,
+  request: RunRequest,
+  onRunEnd: (output: RunOutput) => void,
+): Promise<void> {
+  const pending = Array.from({ length: request.count }, (_, first) =>
+    pool.execute(RUN_TASK, { ...request, first, count: 1 }),
+  );
+  void Promise.allSettled(pending); // Only the first error is reported.
+  for (const outputs of pending) for (const output of await outputs) onRunEnd(output);
 }
 
 /** Creates an output file up front, so that an unwritable path is reported before the runs start. */
@@ -127,58 +171,6 @@ function createEmptyFile(file: string): void {
   } catch (error) {
     throw new UsageError(`cannot write ${file}: ${(error as Error).message}`);
   }
-}
-
-/**
- * Executes all runs of one variant and shows their progress.
- *
- * @param rows Receives one CSV row per delivery if --deliveries is set.
- */
-async function runVariant(
-  { title, scenario }: ScenarioVariant,
-  flags: ResolvedRunFlags,
-  rows: string[],
-  trafficFiles: TrafficFiles,
-  io: Io,
-): Promise<StrategyRuns> {
-  const progressLine = new ProgressLine(io);
-  const gathered: ChartData[] = [];
-  const samples: StrategyRuns['samples'][number][] = [];
-  const subject = flags.compare === undefined ? scenario.name : `${scenario.name} (${title})`;
-  const show = (run: number, formatStep: () => string): void => {
-    if (progressLine.isDue()) progressLine.show(`${subject}, run ${run + 1} of ${flags.runs}: ${formatStep()}`);
-  };
-  try {
-    const runs = await runScenarioRepeatedly(scenario, {
-      ...flags,
-      shouldMeasureGraph: flags.json !== undefined || flags.html !== undefined,
-      observersOf: (number) => trafficFiles.createObservers(title, number),
-      signal: io.stopSignal(),
-      onSetUpProgress: (run, { unit, count }) =>
-        show(
-          run,
-          () => `setting up ${formatRounded(scenario.nodes.length)} nodes (${formatRounded(count)} ${unit} processed)`,
-        ),
-      onProgress: (run, progress) => show(run, () => formatProgress(progress)),
-      onRunEnd: (network, run) => {
-        if (flags.html !== undefined && gathered.length === 0) gathered.push(collectChartData(network));
-        if (flags.deliveries !== undefined)
-          for (const row of deliveryCsvRows(network, run, rows.length === 0)) rows.push(row);
-        if (flags.customMetrics !== undefined) samples.push(network.recorder.customMetrics.samples());
-      },
-    });
-    return { title, scenario, ...runs, chartData: gathered[0], samples };
-  } catch (error) {
-    if (io.stopSignal().aborted)
-      throw new Error(`${scenario.name}: interrupted before all runs finished`, { cause: error });
-    throw error instanceof PeersterError && error.code === 'UNSUPPORTED' ? new UsageError(error.message) : error;
-  } finally {
-    progressLine.clear();
-  }
-}
-
-function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string {
-  return `${formatRounded(ms)} ms elapsed (limit: ${formatRounded(limit)} ms), ${formatRounded(rumors)} rumors, ${formatRounded(deliveries)} deliveries`;
 }
 
 /** Exit status for an INVALID outcome. */
@@ -415,46 +407,7 @@ function describeGraph({ topology, nodes, mobility }: Scenario): string {
  */
 const MAX_SHIVIZ_NODES = 1_000;
 
-/** The files that are written during the runs: packet captures and the ShiViz log. */
-interface TrafficFiles {
-  /** Returns the observers that record one run, given the title of its strategy and the zero-based run number. */
-  createObservers(strategy: string, number: number): readonly RunObserverFactory[];
-  close(): void;
-}
-
-/**
- * Opens the requested traffic files, loading their writers on demand.
- *
- * @throws UsageError if the ShiViz log cannot be written or the network is too large for it.
- */
-async function openTrafficFiles(
-  { name, nodes, pcap }: Scenario,
-  { pcap: directory = pcap, shiviz, compare, seed, sameSeed, runs }: ResolvedRunFlags,
-): Promise<TrafficFiles> {
-  const capture =
-    directory === undefined ? undefined : await import('../../../testbed/recording/capture/traffic-capture.js');
-  const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, nodes.length);
-  const capturesOf = (strategy: string, number: number): RunObserverFactory[] => {
-    if (capture === undefined || directory === undefined) return [];
-    // File names are derived from the seeds, which are the same for all strategies, so each strategy needs a
-    // subdirectory.
-    const path = compare === undefined ? directory : join(directory, encodeURIComponent(strategy));
-    const file = `${toFileName(name)}-${seed}${runs > 1 ? `-run${number + 1}` : ''}`;
-    return [(observed) => new capture.TrafficCapture(path, file, observed)];
-  };
-  const titleOf = (strategy: string, number: number): string => {
-    const run = sameSeed ? `seed ${seed}, run ${number + 1}` : `seed ${seed + number}`;
-    return compare === undefined ? run : `${strategy}, ${run}`;
-  };
-  return {
-    createObservers: (strategy, number) => [
-      ...capturesOf(strategy, number),
-      ...(clockLog === undefined ? [] : [clockLog.observerOf(titleOf(strategy, number))]),
-    ],
-    close: () => clockLog?.close(),
-  };
-}
-
+/** Throws UsageError if the ShiViz log cannot be written or the network is too large for it. */
 async function openClockLog(path: string, nodes: number): Promise<ShiVizLog> {
   if (path === '-') throw new UsageError('--shiviz cannot write to standard output; specify a file path');
   if (nodes > MAX_SHIVIZ_NODES)

@@ -6,7 +6,7 @@ import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.j
 import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
 import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { collectValues, integerParser } from '../../commander-command.js';
-import { type Io, UsageError } from '../../io.js';
+import type { Io } from '../../io.js';
 import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 
@@ -61,7 +61,11 @@ export function createSweepParser(io: Io): Parser {
     .addOption(firstSeedOption())
     .option('--output-dir <dir>', 'directory for the results', 'sweep')
     .option('--shard <index/count>', 'run only this shard of the sweep, for example 3/20', parseShard)
-    .option('--jobs <number>', 'number of parallel runs (default: one per CPU core)', integerParser(1, 1_000))
+    .option(
+      '--jobs <number>',
+      'number of parallel runs (default: one per CPU core, or fewer if memory is short)',
+      integerParser(1, 1_000),
+    )
     .addOption(
       new Option(
         '--engine <name>',
@@ -85,15 +89,6 @@ function mergeParser(io: Io): Parser {
       '\nExit status: 0 if the table is complete, 1 if runs are missing, 2 if the shards belong to different sweeps.',
     )
     .action(async (directory: string) => (await import('./sweep.js')).merge(directory, io));
-}
-
-/** Creates the parser for the hidden `sweep-worker` command, which executes runs for a parent sweep process. */
-export function createSweepWorkerParser(): Parser {
-  return new Parser('sweep-worker').action(async () => {
-    if (process.send === undefined)
-      throw new UsageError('sweep-worker is an internal command; use "peerster network sweep" instead');
-    await (await import('../../../testbed/runner/sweep/run-jobs.js')).runSweepWorker();
-  });
 }
 
 /** Parses `ci=FRACTION`, the target half-width of the confidence interval as a fraction of the median. */

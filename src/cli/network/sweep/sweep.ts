@@ -17,15 +17,7 @@ import {
   type SweepResults,
   selectDisplayedMetrics,
 } from '../../../testbed/report/sweep/metrics.js';
-import {
-  createProcessExecutor,
-  executeSweepRun,
-  RunErrors,
-  type RunExecutor,
-  runJobs,
-  type SweepJob,
-  type SweepRunRequest,
-} from '../../../testbed/runner/sweep/run-jobs.js';
+import { RunErrors, runJobs, SWEEP_TASK, type SweepJob } from '../../../testbed/runner/sweep/run-jobs.js';
 import {
   checkParameters,
   collectSweepResults,
@@ -44,12 +36,12 @@ import {
   toFileOverrides,
   yieldRunsUntilPrecise,
 } from '../../../testbed/runner/sweep/sweep-directory.js';
+import { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { formatOverride } from '../../../testbed/scenario/yaml/overrides.js';
-import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ErrorWithHint, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
@@ -108,15 +100,25 @@ async function executeRuns(
 ): Promise<void> {
   const { needed, missing, finished } = runs;
   const signal = io.stopSignal();
-  const workers = startWorkers(loaded, missing.length, flags.jobs, signal);
-  const close = (): void => workers.forEach((worker) => worker.close());
-  signal.addEventListener('abort', close, { once: true });
+  const { scenarios } = loaded;
+  const { engine } = loaded.sweep;
+  const pool = new WorkerPool({
+    scenarios,
+    // Even small runs use workers, so that a crash loses only one run. Parallel runs on real sockets would distort each
+    // other's timing.
+    placement: engine === 'emulated' ? 'workers' : 'local',
+    jobs: Math.min(missing.length, flags.jobs ?? availableParallelism()),
+    signal,
+  });
   const display = new SweepProgress(io, missing.length);
   const errors = new RunErrors();
   for (const run of needed) if (finished.has(run.number)) errors.onCompleted(run);
   const jobs = createJobs(runs, loaded.sweep.until, (skipped) => display.skipRuns(skipped));
   try {
-    await runJobs(jobs, workers, {
+    await runJobs(jobs, {
+      concurrency: pool.size,
+      execute: ({ combination, seed }) =>
+        pool.execute(SWEEP_TASK, { scenario: scenarios[combination] ?? scenarios[0], engine, seed }),
       isNeeded: (run) => !recorder.has(run.number) && !finished.has(run.number) && !errors.isAbandoned(run),
       onRunEnd: (run, result) => {
         finished.set(run.number, result);
@@ -128,8 +130,8 @@ async function executeRuns(
       signal,
     });
   } finally {
-    close();
     display.close();
+    await pool.close();
     recorder.save();
   }
   if (signal.aborted)
@@ -166,30 +168,6 @@ function createJobs(
     yield* yieldRunsUntilPrecise(runs, until, finished);
     onEnd(runs.filter(({ number }) => !finished.has(number)).length);
   });
-}
-
-/**
- * Starts up to `jobs` worker processes, by default one per CPU core. Networks on real sockets instead run sequentially
- * in this process, because parallel runs would distort each other's timing.
- *
- * @param signal Aborts the runs that execute in this process.
- */
-function startWorkers(
-  loaded: LoadedSweep,
-  runs: number,
-  jobs = availableParallelism(),
-  signal: AbortSignal,
-): readonly RunExecutor[] {
-  const { scenarios } = loaded;
-  const { engine } = loaded.sweep;
-  const requestOf = ({ combination, seed }: PlannedRun): SweepRunRequest => ({
-    scenario: scenarios[combination] ?? scenarios[0],
-    engine,
-    seed,
-  });
-  const program = engine === 'emulated' ? findRunningProgram() : undefined;
-  if (program === undefined) return [{ execute: (run) => executeSweepRun(requestOf(run), signal), close: () => {} }];
-  return Array.from({ length: Math.min(runs, jobs) }, () => createProcessExecutor(program, requestOf));
 }
 
 /** Interval between progress lines if standard error is not a terminal, for example in a job scheduler's log. */

@@ -1,0 +1,54 @@
+// Checks that simulations behave the same in worker processes as in the command's own process.
+// @module-tag real-time
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { heapFlags } from '../../src/testbed/runner/workers/heap-sizing.js';
+import { PROGRAM } from '../support/build.js';
+import { runCommand } from '../support/run-command.js';
+import { directoryForEachTest } from '../support/test-directory.js';
+import { TestProcesses } from './test-processes.js';
+
+const programs = new TestProcesses();
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
+afterEach(() => programs.killAll());
+
+/** Writes a network file whose workload looks large enough for workers, but ends after a few messages. */
+function writeNetwork(strategy = 'tree'): string {
+  const file = join(directory, 'lab.yaml');
+  const workload = 'workload: { every: 20 ms, messages: 10000 }\nend: 100 ms';
+  writeFileSync(file, `nodes: 6\ntopology: ring\nlinks: { delay: 5-20 ms }\nstrategy: ${strategy}\n${workload}\n`);
+  return file;
+}
+
+test('parallel runs write the same reports as sequential runs', async () => {
+  const command = ['network', 'run', writeNetwork(), '--runs', '5', '--digest', '--compare', 'tree,mongering'];
+  const outputs = (name: string) => ['--deliveries', join(directory, `${name}.csv`), '--json', join(directory, name)];
+  const read = (name: string) =>
+    readFileSync(join(directory, name), 'utf8').replaceAll(/\s*"(seconds|version|commit)": .*|^# .*/g, '');
+  // The unbundled program has no workers.
+  expect((await runCommand(...command, ...outputs('sequential'))).status).toBe(0);
+  expect((await programs.runToEnd(...command, ...outputs('parallel'))).status).toBe(0);
+  expect(read('parallel.csv')).toBe(read('sequential.csv'));
+  expect(read('parallel')).toBe(read('sequential'));
+});
+
+test('a run that exceeds an explicit heap limit reports one clear error', async () => {
+  writeFileSync(
+    join(directory, 'leak.js'),
+    'const kept = [];\nexport default () => ({ onRumor() { for (;;) kept.push(new Array(1e5).fill(0.5)); } });',
+  );
+  const args = ['--max-old-space-size=64', PROGRAM, 'network', 'run', writeNetwork('./leak.js')];
+  const run = programs.run(process.execPath, args);
+  expect(await run.exited).toBe(1);
+  expect(run.stderr).toMatch(/^peerster network: out of memory: .*--max-old-space-size.*\n$/);
+});
+
+test('heapFlags divides the memory between the generations and keeps explicit settings', () => {
+  expect(heapFlags(2 ** 32, '')).toEqual(['--max-old-space-size=3840', '--max-semi-space-size=128']);
+  expect(heapFlags(2 ** 28, '')).toEqual(['--max-old-space-size=224', '--max-semi-space-size=16']);
+  expect(heapFlags(2 ** 32, '--max-old-space-size=100')).toEqual(['--max-semi-space-size=128']);
+  expect(heapFlags(2 ** 32, '--max-semi-space-size=8')).toEqual(['--max-old-space-size=3840']);
+});
