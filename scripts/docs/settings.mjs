@@ -40,11 +40,11 @@ function readConstant(file, name) {
  */
 function memoryRows(limits) {
   const behindRecords =
-    readConstant('core/dissemination/replicator.ts', 'MAX_UNRESTRICTED_SESSIONS') *
-    readConstant('core/dissemination/replicator.ts', 'MAX_BEHIND_ORIGINS');
+    readConstant('core/delivery/delivery.ts', 'MAX_UNRESTRICTED_SESSIONS') *
+    readConstant('core/delivery/delivery.ts', 'MAX_BEHIND_ORIGINS');
   const missing =
-    readConstant('core/dissemination/tree-updates.ts', 'MAX_MISSING_ORIGINS') *
-    readConstant('core/dissemination/tree-updates.ts', 'MAX_HOLDERS');
+    readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_MISSING_ORIGINS') *
+    readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_HOLDERS');
   return [
     ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
     ['Log payloads and signatures (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
@@ -52,14 +52,14 @@ function memoryRows(limits) {
     ['Buffered out-of-order rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumors, 1_000],
     ['Payloads of buffered rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumorBytes, 2],
     ['Discovered peers, with their sessions', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
-    ['Progress records for origins on which a peer is behind', 'core/dissemination/replicator.ts', behindRecords, 150],
+    ['Queue entries for origins on which a peer is behind', 'core/delivery/delivery.ts', behindRecords, 150],
     [
       'Forwarding preferences of tree neighbors',
       'core/dissemination/tree.ts',
       readConstant('core/dissemination/tree.ts', 'MAX_SUBSCRIPTIONS'),
       8,
     ],
-    ['Announcements of missing rumors', 'core/dissemination/tree-updates.ts', missing, 60],
+    ['Announcements of missing rumors', 'core/dissemination/tree/missing-rumors.ts', missing, 60],
     ['Return routes and duplicate detection entries', 'core/unicast, core/search', 3 * limits.returnRoutes, 400],
     ['Chunk numbers in search results', 'core/search/searches.ts', 3 * limits.searchResultChunks, 8],
     ['Pending block reads', 'core/files/files.ts', limits.pendingBlockReads, 9_000],

@@ -13,10 +13,13 @@
 //
 // Most components are created on first use, because most nodes of a large emulated network are idle.
 
-import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
+import type { NodeComponents } from './delivery/components.js';
+import type { Delivery } from './delivery/delivery.js';
+import { ReplicaTracker } from './delivery/replica-tracker.js';
+import { AntiEntropy } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
-import type { Dissemination, NodeComponents } from './dissemination/dissemination.js';
-import { ReplicaTracker } from './dissemination/replica-tracker.js';
+import type { Dissemination } from './dissemination/dissemination.js';
+import { Reconciliation } from './dissemination/reconciliation.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
 import type { FileSharing } from './files/files.js';
@@ -82,20 +85,21 @@ export class Node {
    */
   sequenceRecovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
-  firstStatusAt: number | undefined = undefined;
+  firstStatusAt: number | undefined;
   /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
-  dissemination: Dissemination | undefined = undefined;
+  dissemination: Dissemination | undefined;
+  private antiEntropy: AntiEntropy | undefined;
   /** Created when this node first sends or receives a version vector fingerprint. */
-  private vectorReconciliation: Reconciliation | undefined = undefined;
-  private replicaTracker: ReplicaTracker | undefined = undefined;
+  private vectorReconciliation: Reconciliation | undefined;
+  private replicaTracker: ReplicaTracker | undefined;
   private readonly simpleMode: SimpleMode | undefined;
-  private rumorReceiver: RumorReceiver | undefined = undefined;
-  private unicastServices: UnicastServices | undefined = undefined;
-  private routeDiscovery: RouteDiscovery | undefined = undefined;
-  private routeRumors: RouteRumorTimer | undefined = undefined;
+  private rumorReceiver: RumorReceiver | undefined;
+  private unicastServices: UnicastServices | undefined;
+  private routeDiscovery: RouteDiscovery | undefined;
+  private routeRumors: RouteRumorTimer | undefined;
   private readonly strategyFactory: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
-  private readonly signer: RumorSigner | undefined = undefined;
+  private readonly signer: RumorSigner | undefined;
 
   constructor(options: NodeOptions) {
     const { settings, simple } = options;
@@ -185,12 +189,12 @@ export class Node {
 
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   get retransmissionCount(): number {
-    return this.dissemination?.retransmissionCount ?? 0;
+    return this.dissemination?.delivery.retransmissionCount ?? 0;
   }
 
   /** Monotonic time of the next anti-entropy round, in milliseconds, or Infinity if anti-entropy is disabled. */
   get nextAntiEntropy(): number {
-    return this.parts.timers.deadlineOf((timer) => timer instanceof AntiEntropy);
+    return this.parts.timers.deadlineOf(this.antiEntropy);
   }
 
   /** Sets the node's clock to `now` (monotonic milliseconds) and fires all timers that are due. */
@@ -252,7 +256,8 @@ export class Node {
   /** Ends an event-loop iteration. Verifies pending signatures and sends the batched acknowledgments. */
   endIteration(): void {
     this.checkSignatures();
-    this.dissemination?.endIteration();
+    this.dissemination?.endIteration?.();
+    this.dissemination?.delivery.endIteration();
     this.signer?.flush();
   }
 
@@ -395,6 +400,7 @@ export class Node {
     this.checkSignatures();
     const { rumor, position } = this.parts.rumors.issue(text, this.signer);
     this.sequenceRecovery?.onIssued(rumor.id);
+    this.delivery.onAccepted();
     this.strategy.onPublished(rumor);
     return position;
   }
@@ -406,8 +412,23 @@ export class Node {
 
   /** Called when a peer is removed explicitly or evicted from the full peer table. */
   onPeerRemoved(peer: Peer): void {
-    this.dissemination?.onPeerRemoved(peer);
+    this.dissemination?.delivery.removePeer(peer);
+    this.dissemination?.onPeerRemoved?.(peer);
     this.replicaTracker?.removePeer(peer);
+  }
+
+  /** Forgets an origin and frees its slot. Messages that are already in the log stay there. */
+  removeOrigin(name: string): void {
+    const origin = this.parts.rumors.find(name);
+    if (origin === undefined) return;
+    this.dissemination?.delivery.removeOrigin(origin);
+    this.dissemination?.onOriginRemoved?.(origin);
+    this.parts.rumors.remove(origin);
+  }
+
+  /** The reliable-delivery layer beneath the dissemination strategy. */
+  get delivery(): Delivery {
+    return this.strategy.delivery;
   }
 
   /** The dissemination strategy, which is created on first access. */
@@ -472,9 +493,9 @@ export class Node {
    * has been used before.
    */
   private startAntiEntropy(): void {
-    const antiEntropy = new AntiEntropy(this.parts, this);
+    this.antiEntropy = new AntiEntropy(this.parts, this);
     for (let at = 0; at < Math.min(this.settings.startupStatusPeers, this.parts.peers.count); at++)
-      antiEntropy.sendVector(this.parts.peers.at(at));
+      this.antiEntropy.sendVector(this.parts.peers.at(at));
   }
 
   private startRouteRumors(period: number): void {
@@ -593,11 +614,9 @@ export interface NodeOptions {
   readonly storage?: OpenedLog | undefined;
 }
 
-/**
- * The context, timers, outbox and shared state that all components of a node receive. These roles are combined in one
- * object to save memory in networks of a million nodes.
- */
-class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutbox {
+/** The context, outbox and shared state that all components of a node receive. */
+class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
+  readonly timers = new Timers();
   readonly name: string;
   now: number;
   readonly random: Random;
@@ -616,7 +635,6 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
     { capabilities = 0, takesAnyOrder = false }: DisseminationFactory,
     listener: { onPeerRemoved(peer: Peer): void },
   ) {
-    super();
     this.name = options.name;
     this.now = options.now;
     this.random = options.random;
@@ -639,10 +657,6 @@ class NodeRuntime extends Timers implements Context, NodeComponents, GuardedOutb
   }
 
   get context(): this {
-    return this;
-  }
-
-  get timers(): this {
     return this;
   }
 

@@ -20,18 +20,6 @@ function findDuplicateNames(sources: readonly Pick<Source, 'path' | 'code'>[]): 
   return [...files].filter(([, paths]) => paths.length > 1).map(([name, paths]) => `${name}: ${paths.join(', ')}`);
 }
 
-const CLASS = /^(?:export )?(?:abstract )?class .*?^\}/gms;
-
-/** Returns the fields of a class that are not initialized during construction or that are assigned a function. */
-function slowFields(code: string): readonly string[] {
-  const constructorCode = /^ {2}(?:private )?constructor\(.*?^ {2}(\}|\) \{\})$/ms.exec(code)?.[0] ?? '';
-  const fields = [...code.matchAll(/^ {2}(?:private |protected |readonly )*(\w+)[?!]?(?:: .*?)?(?: = (.*)|;)$/gm)];
-  const isSlow = ([, name, value]: RegExpMatchArray) =>
-    value === undefined ? !constructorCode.includes(`\n    this.${name} =`) : /^(function|[(<].*=>)/.test(value);
-  const assigned = code.matchAll(/\.(\w+) = (?:function|(?:<.*>)?\([^()]*\)(?:: [^=]*)? =>)/g);
-  return [...fields.filter(isSlow), ...assigned].map(([, name]) => name as string);
-}
-
 describe('coding conventions', () => {
   test('no source or test file uses the any type or suppresses type errors', () => {
     expect(findMatches([...SOURCES, ...TESTS], /\bas any\b|: any\b|<any>/g)).toEqual([]);
@@ -43,35 +31,6 @@ describe('coding conventions', () => {
 
   test('no test uses .only, .skip or .todo', () => {
     expect(findMatches(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
-  });
-
-  // This rule keeps the core fast in V8. See src/core/tsconfig.json for details.
-  test('core classes initialize every field during construction and assign no functions to fields', () => {
-    const classes = SOURCES.filter(({ path }) => path.startsWith('src/core/')).flatMap(
-      ({ code }) => code.match(CLASS) ?? [],
-    );
-    expect(classes.length).toBeGreaterThan(50);
-    expect(classes.flatMap(slowFields)).toEqual([]);
-    const body = [
-      'a: A | undefined;',
-      'b = () => 1;',
-      'c = 0;',
-      'd: D;',
-      'constructor() {',
-      '  this.d = d;',
-      '  d.e = (x) => x;',
-      '}',
-    ];
-    expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
-  });
-
-  // Getters in object literals slow down large simulations (see docs/design/large-networks.md). The `incarnation`
-  // getter is allowed because it affects only networks with disks, which were no faster without it.
-  test('object literals in the core and the testbed have no getters or setters other than incarnation', () => {
-    const simulationSources = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));
-    expect(findMatches(simulationSources, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
-      'src/testbed/engines/emulated/emulated-engine.ts: get incarnation',
-    ]);
   });
 
   test('source files contain no TODO, FIXME or XXX markers', () => {

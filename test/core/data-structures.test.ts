@@ -3,8 +3,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { LinkedMap } from '../../src/core/collections.js';
-import { VectorFingerprinter } from '../../src/core/dissemination/anti-entropy.js';
+import { VectorFingerprinter } from '../../src/core/dissemination/reconciliation.js';
 import { validateName } from '../../src/core/protocol/node-name.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS, SETTING_DEFINITIONS, SETTING_NAMES, settings } from '../../src/core/protocol/settings.js';
@@ -119,34 +118,7 @@ test('utf8Length returns the length of a string in UTF-8 bytes', () => {
   expect(utf8Length('a\udc00\ud83d\ude00')).toBe(8);
 });
 
-interface Item {
-  readonly key: number;
-  previous: Item | undefined;
-  next: Item | undefined;
-}
-
-test('LinkedMap has the same contents and order as a Map at both small and large sizes', () => {
-  fc.assert(
-    fc.property(fc.array(fc.nat(17), { maxLength: 200, size: 'max' }), (keys) => {
-      const [map, model] = [new LinkedMap<number, Item>(), new Map<number, Item>()];
-      for (const key of keys) {
-        const known = map.get(key);
-        expect(known).toBe(model.get(key));
-        if (known === undefined) model.set(key, map.add({ key, previous: undefined, next: undefined }));
-        else if (model.delete(key)) map.delete(known);
-        expect([map.size, Array.from(map, (item) => item.key)]).toEqual([model.size, [...model.keys()]]);
-      }
-      for (const item of map) map.delete(item);
-      expect([map.size, map.first]).toEqual([0, undefined]);
-    }),
-  );
-});
-
 class Alarm implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined;
-
   constructor(
     private readonly name: number,
     private readonly fired: number[],
@@ -180,7 +152,7 @@ test('timers fire once, ordered by deadline and then by the order in which they 
       expect(fired).toEqual(due.map(({ alarm }) => alarm));
       const left = model.filter(({ deadline }) => deadline > now).map(({ deadline }) => deadline);
       expect(timers.next()).toBe(Math.min(Number.POSITIVE_INFINITY, ...left));
-      expect(alarms.map(({ isArmed }) => isArmed)).toEqual(
+      expect(alarms.map((alarm) => timers.deadlineOf(alarm) < Number.POSITIVE_INFINITY)).toEqual(
         alarms.map((_, name) => model.some((m) => m.alarm === name && m.deadline > now)),
       );
     }),

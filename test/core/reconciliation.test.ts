@@ -1,7 +1,7 @@
 // Tests range-based reconciliation of large version vectors (X18 to X20 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { VectorFingerprinter } from '../../src/core/dissemination/anti-entropy.js';
+import { VectorFingerprinter } from '../../src/core/dissemination/reconciliation.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {

@@ -70,9 +70,7 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
   });
 
-  // Only the first 15 entry queues (the parent's and 14 others) store their state in a bitmap, so test both sides of
-  // that limit.
-  test.each([1, 14, 15, 20])(
+  test.each([1, 20])(
     'the tree strategy advertises a rumor once to the last of %i neighbors, unless that neighbor is up to date',
     (count) => {
       const [parent, last] = [peer(99), peer(count)];
@@ -324,12 +322,13 @@ describe('malicious neighbors in a tree', () => {
     expect(node.node.vector()).toEqual([]);
   });
 
-  test('a node flushes its queue of tree control entries early if a neighbor keeps causing entries to be added and canceled', () => {
+  test('a node queues one tree entry per origin even if a neighbor keeps causing entries to be added and canceled', () => {
     const node = treeNode(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
       .clear();
-    for (let round = 1; round < LIMITS.origins; round++) node.receive(a, TREE_SUPPORT, treeEntry('Ann', 2));
-    expect(sentEntries(node.receive(a, TREE_SUPPORT))).toContain('Ann 2 advertised to 1');
+    for (let round = 1; round < 100; round++) node.receive(a, TREE_SUPPORT, treeEntry('Ann', 2));
+    const sent = sentEntries(node.receive(a, TREE_SUPPORT).wait(1_000));
+    expect(sent.filter((entry) => entry.endsWith('to 1'))).toEqual(['Ann 2 advertised to 1']);
   });
 
   test('a flood of fake origins does not stop a node from requesting rumors from honest neighbors', () => {

@@ -1,4 +1,4 @@
-// The handlers of SendMessage and BatchSendMessages. Both publish a `Submission`, which SendMessage fills with a single
+// The handlers of SendMessage and BatchSendMessages. Both publish a `PublishRequest`, which SendMessage fills with a single
 // message.
 //
 // Invariant: a submission is published at a single instant, after every check that could reject one of its
@@ -25,7 +25,7 @@ import type { ServiceContext } from '../service-context.js';
 import { toWaitOptions } from './messages.js';
 
 /** The messages of one request. If `destination` is set, `texts` contains exactly one private message. */
-export interface Submission extends BatchSendMessagesRequest {
+export interface PublishRequest extends BatchSendMessagesRequest {
   readonly destination: string;
 }
 
@@ -33,7 +33,7 @@ export interface Submission extends BatchSendMessagesRequest {
  * Callback that is invoked when the messages of a request are published. It runs once, even if the request is retried
  * or the response is never delivered.
  */
-export type PublishListener = (submission: Submission) => void;
+export type PublishListener = (submission: PublishRequest) => void;
 
 /**
  * Publishes the messages of API requests. Requests with the same request ID publish their messages only once. A call to
@@ -75,7 +75,7 @@ export class MessageSender {
   }
 
   /** Publishes a submission and returns the response for its last message. */
-  private submit(request: Submission, call: CallContext): Promise<SendMessageResponse> {
+  private submit(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
     return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
   }
 
@@ -83,7 +83,7 @@ export class MessageSender {
    * Publishes a submission, unless it is a retry, and waits until `min_replicas` nodes have stored the last message.
    * Nodes store the rumors of an origin in order, so these nodes also have the earlier messages.
    */
-  private async sendReplicated(request: Submission, call: CallContext): Promise<SendMessageResponse> {
+  private async sendReplicated(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
     const { minReplicas, requestId } = request;
     const wait = toWaitOptions(request, call);
     checkMinReplicas(this.context.control, request);
@@ -125,7 +125,7 @@ export class MessageSender {
     throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(id) });
   }
 
-  private publishOnce(submission: Submission, signal: AbortSignal): Promise<SendMessageResponse> {
+  private publishOnce(submission: PublishRequest, signal: AbortSignal): Promise<SendMessageResponse> {
     const { texts, destination, requestId } = submission;
     if (requestId === '') return this.publish(submission, signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
@@ -140,7 +140,7 @@ export class MessageSender {
 
   /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
   private async publish(
-    submission: Submission,
+    submission: PublishRequest,
     signal: AbortSignal,
     request?: { readonly requestId: string; readonly fingerprint: number },
   ): Promise<SendMessageResponse> {
@@ -223,7 +223,7 @@ function interruptedBatchError(stored: number, count: number): PeersterError {
  * Validates `min_replicas`. Throws TOO_FEW_PEERS if the node has too few neighbors, and INVALID_REQUEST for simple and
  * private messages, which are not replicated.
  */
-function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Submission): void {
+function checkMinReplicas(control: NodeControl, { minReplicas, destination }: PublishRequest): void {
   const { simple, neighbors } = control.query((node) => node);
   if (simple || destination !== '')
     throw apiError(

@@ -7,7 +7,7 @@ import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { escapeName } from '../../core/protocol/names.js';
-import { toNetworkTime } from '../../core/virtual-epoch.js';
+import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';
 import {
   type MessageFilter,
   MessageKind,

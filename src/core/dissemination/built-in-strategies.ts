@@ -1,10 +1,11 @@
 // The registry of built-in dissemination strategies, and the factory interface that built-in and custom strategies
 // share.
 
+import type { NodeComponents } from '../delivery/components.js';
 import { invalidRequest } from '../protocol/errors.js';
 import { Capability } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
-import type { Dissemination, NodeComponents } from './dissemination.js';
+import type { Dissemination } from './dissemination.js';
 import { Mongering } from './mongering.js';
 import type { MetricRecorder } from './strategy-context.js';
 import { Tree } from './tree.js';

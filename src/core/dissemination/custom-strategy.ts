@@ -3,15 +3,15 @@
 // A custom strategy decides only which peers receive a rumor. The node still acknowledges rumors and repairs packet
 // loss. If anti-entropy is disabled, all repairs are disabled too, so that the strategy can be measured in isolation.
 
+import type { NodeComponents } from '../delivery/components.js';
+import { Delivery, type StatusPolicy } from '../delivery/delivery.js';
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { invalidRequest, type PeersterError } from '../protocol/errors.js';
 import { type Rumor, type Status, type StrategyMessage, strategyCapabilityBits } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
-import type { Dissemination, NodeComponents } from './dissemination.js';
-import type { StatusPolicy } from './replicator.js';
-import { Replicator } from './replicator.js';
+import type { Dissemination } from './dissemination.js';
 import type { Strategy, StrategyFactory, StrategyParameters } from './strategy.js';
 import { type MetricRecorder, StrategyContextView, StrategyMessages, type StrategyRunner } from './strategy-context.js';
 
@@ -25,17 +25,18 @@ interface CustomStrategyOptions {
 }
 
 /** Runs a custom strategy at one node by forwarding the node's events to the strategy's callbacks. */
-class CustomStrategy extends Replicator implements Dissemination {
+class CustomStrategy implements Dissemination {
+  readonly delivery: Delivery;
   private readonly messages: StrategyMessages;
   private readonly node: StrategyContextView;
   private strategy: Strategy = {};
 
   constructor(
-    parts: NodeComponents,
+    private readonly parts: NodeComponents,
     private readonly options: CustomStrategyOptions,
     record?: MetricRecorder,
   ) {
-    super(parts);
+    this.delivery = new Delivery(parts, {});
     const { create, hash, parameters, run } = options;
     this.messages = new StrategyMessages(parts, hash);
     const sendRumor = (rumor: Rumor, to: Peer): boolean => this.send(rumor, to);
@@ -44,30 +45,27 @@ class CustomStrategy extends Replicator implements Dissemination {
   }
 
   onPublished(rumor: Rumor): void {
-    this.sessions.onAccepted();
     this.options.run(() => this.strategy.onRumor?.(rumor, undefined));
   }
 
   onNew(rumor: Rumor, from: Peer): void {
-    this.sessions.onAccepted();
-    this.onReceived(rumor, from, true);
+    this.delivery.acknowledge(rumor, from, true);
     this.options.run(() => this.strategy.onRumor?.(rumor, from));
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
     this.onNew(rumor, from);
-    if (!this.isRepairDisabled) this.sendToAll(rumor, from);
+    if (!this.isRepairDisabled) this.delivery.sendToAll(rumor, from);
   }
 
   onKnown(rumor: Rumor, from: Peer): void {
-    this.onReceived(rumor, from, false);
+    this.delivery.acknowledge(rumor, from, false);
     const isStored = this.node.rumor(rumor.origin, rumor.id) !== undefined;
     if (isStored) this.options.run(() => this.strategy.onDuplicate?.(rumor, from));
   }
 
   onStatus(status: Status, from: Peer): void {
-    this.handleStatus(status, from, this.isRepairDisabled ? NO_REPAIRS : undefined);
-    this.sessions.closeIfIdle(from);
+    this.delivery.onStatus(status, from, this.isRepairDisabled ? NO_REPAIRS : undefined);
     this.options.run(() => this.strategy.onStatus?.(status, from));
   }
 
@@ -77,25 +75,19 @@ class CustomStrategy extends Replicator implements Dissemination {
     return true;
   }
 
-  override onPeerRemoved(peer: Peer): void {
-    super.onPeerRemoved(peer);
+  onPeerRemoved(peer: Peer): void {
     this.messages.removePeer(peer);
     this.node.removePeer(peer);
     this.options.run(() => this.strategy.onPeerRemoved?.(peer));
   }
 
-  override endIteration(): void {
+  endIteration(): void {
     this.messages.endIteration();
-    super.endIteration();
   }
 
-  override prune(): void {
+  prune(): void {
     this.messages.prune();
-    super.prune();
   }
-
-  /** Does nothing when a rumor times out. With a custom strategy, anti-entropy delivers any rumors that were lost. */
-  flipCoin(): void {}
 
   private get isRepairDisabled(): boolean {
     return this.parts.settings.antiEntropy === 0;
@@ -103,7 +95,7 @@ class CustomStrategy extends Replicator implements Dissemination {
 
   private send(rumor: Rumor, to: Peer): boolean {
     if (!this.parts.peers.has(to)) return false;
-    return this.isRepairDisabled ? this.parts.context.outbox.send(rumor, to) : this.sessions.sendImmediately(rumor, to);
+    return this.isRepairDisabled ? this.parts.context.outbox.send(rumor, to) : this.delivery.sendImmediately(rumor, to);
   }
 }
 

@@ -2,13 +2,14 @@
 // `StrategyMessages` delivers messages between strategies, and `StrategyTimers` runs the strategy's timers.
 
 import { lowerBound } from '../collections.js';
+import type { NodeComponents } from '../delivery/components.js';
+import { challengeStatusFor } from '../delivery/statuses.js';
 import { formatAddress } from '../protocol/address.js';
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { announcesStrategy, type Rumor, strategyMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
-import { challengeStatusFor, type NodeComponents } from './dissemination.js';
 import type { PerPeer, StrategyContext, StrategyParameters } from './strategy.js';
 
 /** Runs a callback of a custom strategy. The runner may catch exceptions that the callback throws. */
@@ -238,9 +239,6 @@ interface ScheduledAction {
 
 /** Multiplexes all timers of a custom strategy onto one node timer. The timers stop when the node stops. */
 class StrategyTimers implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   /** Scheduled actions, sorted so that the next action is last. Actions with equal times run in scheduling order. */
   private readonly scheduled: ScheduledAction[] = [];
 

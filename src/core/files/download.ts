@@ -38,9 +38,9 @@ const MAX_HASH_BLOCKS_PER_STEP = 4;
 export class Download implements BlockReceiver {
   state: DownloadState = 'running';
   /** The cause of the failure, if the state is `failed`. */
-  error: PeersterError | undefined = undefined;
+  error: PeersterError | undefined;
   /** The file's catalog entry. Undefined until the root of the hash tree has been loaded. */
-  file: LocalFile | undefined = undefined;
+  file: LocalFile | undefined;
   receivedBytes = 0;
   readonly scheduler: RequestScheduler;
   private readonly hashTree: HashTree;

@@ -34,9 +34,6 @@ export interface SharedFile {
  * `onAssembled` and `onFailure`.
  */
 export class FileSharing implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   private readonly shared: DownloadContext;
   private readonly requestHandler: DataRequestHandler;
   private lastId = 0;
@@ -180,7 +177,7 @@ export class FileSharing implements Timer {
   private rearm(): void {
     let earliest = Number.POSITIVE_INFINITY;
     for (const download of this.running) earliest = Math.min(earliest, download.deadline);
-    if (!this.isArmed || earliest < this.deadline) this.context.timers.arm(this, earliest);
+    this.context.timers.armBy(this, earliest);
   }
 }
 

@@ -25,7 +25,7 @@ export class FilePart {
   private missingCount: number;
   /** Index at which the search for missing chunks starts. All earlier chunks are requested or present. */
   private cursor = 0;
-  private hex: readonly string[] | undefined = undefined;
+  private hex: readonly string[] | undefined;
 
   constructor(
     private readonly block: HashBlock,
@@ -121,7 +121,7 @@ export class HashTree {
   /** The 2 MiB parts of the file whose metafiles have been loaded but whose chunks have not all arrived. */
   readonly parts: FilePart[] = [];
   private readonly path: Branch[] = [];
-  private root: HashBlock | undefined = undefined;
+  private root: HashBlock | undefined;
   private current: BlockRef | undefined;
 
   constructor(metahash: Uint8Array) {

@@ -287,7 +287,7 @@ class Source {
   private consecutiveTimeouts = 0;
   private windowReducedAt = Number.NEGATIVE_INFINITY;
   private noRouteUntil = Number.NEGATIVE_INFINITY;
-  private chunks: ReadonlySet<number> | undefined = undefined;
+  private chunks: ReadonlySet<number> | undefined;
 
   constructor(
     readonly name: string,
@@ -470,7 +470,7 @@ export class BlockRequest {
    */
   readonly targets: BlockTarget[] = [];
   /** Name of the node to which the request was most recently sent. */
-  source: string | undefined = undefined;
+  source: string | undefined;
   sentAt = 0;
   dueAt = Number.POSITIVE_INFINITY;
   attempts = 0;

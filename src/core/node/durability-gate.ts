@@ -19,7 +19,7 @@ interface DelayedPacket {
 /** Wraps the persistent log and the outbox of a node, and delays packets until the messages in them are durable. */
 export class DurabilityGate implements DurableLog {
   /** Packets that are waiting for this node's newest message to become durable. Undefined if no message is pending. */
-  private delayed: DelayedPacket[] | undefined = undefined;
+  private delayed: DelayedPacket[] | undefined;
   /** The lowest of this node's own rumor IDs that may not be durable yet, or Infinity if no rumor is pending. */
   private firstUnsyncedId = Number.POSITIVE_INFINITY;
 

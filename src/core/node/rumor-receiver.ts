@@ -7,7 +7,8 @@
 // Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in
 // docs/reference/protocol.md). Their route rumors therefore update the routing table but are not stored.
 
-import type { Dissemination, NodeComponents } from '../dissemination/dissemination.js';
+import type { NodeComponents } from '../delivery/components.js';
+import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
@@ -21,12 +22,12 @@ import { RoutingTable } from '../unicast/routing-table.js';
 export class RumorReceiver {
   readonly routes: RoutingTable;
   private readonly signedRumors: RumorVerifier | undefined;
-  private nameConflictDetector: NameConflictDetector | undefined = undefined;
+  private nameConflictDetector: NameConflictDetector | undefined;
   /**
    * The last route rumor from a peer whose dialect is unknown (see `isAmbiguous`). `ambiguousCount` is the number of
    * times that this rumor has arrived in a row.
    */
-  private ambiguous: Rumor | undefined = undefined;
+  private ambiguous: Rumor | undefined;
   private ambiguousCount = 0;
 
   constructor(
@@ -88,11 +89,11 @@ export class RumorReceiver {
     if (outbox.wants('rumor'))
       outbox.emit({ kind: 'rumor', rumor, from, isNew: isAccepted(reception) || reception === 'early' });
     if (isAccepted(reception)) return this.accept(rumor, from, reception === 'replaced');
-    if (reception === 'early') return this.node.strategy.onNew(rumor, from);
+    if (reception === 'early') return this.disseminate(rumor, from);
     if (reception === 'announced') this.learnAnnounced(rumor, from);
     this.node.strategy.onKnown(rumor, from);
     if (reception === 'collision') this.checkOwnName(rumor, from, true);
-    if (reception === 'recovered') return this.node.strategy.offerToAll(rumor, from);
+    if (reception === 'recovered') return this.node.strategy.delivery.offerToAll(rumor, from);
     if (reception !== 'known' && reception !== 'buffered' && reception !== 'announced')
       outbox.emit({ kind: 'dropped', reason: reception, from, bytes: 0 });
   }
@@ -140,10 +141,9 @@ export class RumorReceiver {
   }
 
   private accept(rumor: Rumor, from: Peer, isReplacement: boolean): void {
-    const { strategy } = this.node;
     this.routes.learn(rumor, from);
-    if (isReplacement) strategy.onReplaced(rumor, from);
-    else strategy.onNew(rumor, from);
+    if (isReplacement) this.disseminateReplacement(rumor, from);
+    else this.disseminate(rumor, from);
     this.checkOwnName(rumor, from, false);
     // A message that replaces a route rumor does not advance the origin's next ID. Leave the out-of-order rumors in the
     // buffer, because their signatures may not have been verified.
@@ -157,9 +157,23 @@ export class RumorReceiver {
     ) {
       if (!isSpread && outbox.wants('released')) outbox.emit({ kind: 'released', rumor: next.rumor, from: next.from });
       this.routes.learn(next.rumor, next.from);
-      if (!isSpread) strategy.onNew(next.rumor, next.from);
+      if (!isSpread) this.disseminate(next.rumor, next.from);
       this.checkOwnName(next.rumor, next.from, false);
     }
+  }
+
+  private disseminate(rumor: Rumor, from: Peer): void {
+    const { strategy } = this.node;
+    strategy.delivery.onAccepted();
+    strategy.onNew(rumor, from);
+  }
+
+  private disseminateReplacement(rumor: Rumor, from: Peer): void {
+    const { strategy } = this.node;
+    strategy.delivery.onAccepted();
+    if (strategy.onReplaced !== undefined) return strategy.onReplaced(rumor, from);
+    strategy.delivery.acknowledge(rumor, from, true);
+    strategy.delivery.sendToAll(rumor, from);
   }
 
   /**

@@ -1,7 +1,7 @@
 // Wires up the services that address nodes by name (private messages, search and file sharing) and dispatches their
 // packets. Packets for other nodes are forwarded hop by hop by `RouteRepair`.
 
-import type { NodeComponents } from '../dissemination/dissemination.js';
+import type { NodeComponents } from '../delivery/components.js';
 import type { LocalFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
 import { FileSharing } from '../files/files.js';
@@ -27,7 +27,7 @@ export class UnicastServices {
   private readonly ownSearches: SearchManager;
   private readonly searchRequestHandler: SearchRequestHandler;
   /** The file sharing service. Created on first use, so that a node without files does not open a chunk store. */
-  private fileSharing: FileSharing | undefined = undefined;
+  private fileSharing: FileSharing | undefined;
 
   constructor(
     private readonly parts: NodeComponents,

@@ -57,7 +57,7 @@ export class AmplificationLimiter {
     LIMITS.unvalidatedBlockRate * BLOCK_BURST_SECONDS,
   );
   private readonly greetings = new RateLimiter(LIMITS.unvalidatedGreetingRate, LIMITS.unvalidatedGreetingRate);
-  private random: Random | undefined = undefined;
+  private random: Random | undefined;
 
   constructor(
     private readonly context: Context,

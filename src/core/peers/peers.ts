@@ -18,22 +18,21 @@ import { Capability, type Dialect, type Packet, type Status } from '../protocol/
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
-import { PeerStates, PeerTable } from './peer-table.js';
+import { type Neighbor, NeighborFlag } from './neighbor.js';
+import { PeerTable } from './peer-table.js';
 import { addSample, estimateReachability, type Reachability, startRate } from './reachability.js';
 
 /** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {
-  /** Per-peer state. Created when the first packet arrives or the first rumor is sent. */
-  private states: PeerStates | undefined = undefined;
-  private random: Random | undefined = undefined;
+  private random: Random | undefined;
   /** Tracks the unvalidated peers. Created when the first peer needs validation. */
-  private limiter: AmplificationLimiter | undefined = undefined;
+  private limiter: AmplificationLimiter | undefined;
   /** Cached value of `validated`, or undefined if it must be recomputed. */
-  private validatedPeers: PeerList | undefined = undefined;
+  private validatedPeers: PeerList | undefined;
   /** Time until which a Status may be a reaction to a recent rumor, in whole milliseconds. */
   private busyUntil = 0;
   /** Maps a peer to the latest other peer that has stated the same name. Created when that first happens. */
-  private moves: Map<Peer, Peer> | undefined = undefined;
+  private moves: Map<Peer, Peer> | undefined;
 
   constructor(
     private readonly context: Context,
@@ -51,8 +50,11 @@ export class Peers extends PeerTable {
    * Restores the discovered peers of a previous run. They count as validated because they were validated in that run.
    */
   restore(discovered: readonly Peer[]): void {
-    for (const peer of discovered)
-      if (!this.has(peer) && !this.isSelf(peer)) this.insertWithState(this.list.length, peer, []);
+    for (const peer of discovered) {
+      if (this.has(peer) || this.isSelf(peer)) continue;
+      this.insert(this.list.length, peer);
+      this.addRecord(peer).set(NeighborFlag.discovered, true);
+    }
   }
 
   /**
@@ -60,8 +62,13 @@ export class Peers extends PeerTable {
    * all but the first packet of a datagram.
    */
   onPacket(peer: Peer, packet: Packet, bytes: number): void {
-    this.updateEvidence(peer, packet);
-    this.recordReceive(peer, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
+    const { now } = this.context;
+    const neighbor = this.open(peer) ?? this.discover(peer);
+    this.updateEvidence(neighbor, packet);
+    if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
+    else if (now - neighbor.heardAt > this.absenceThreshold) neighbor.set(NeighborFlag.returned, true);
+    neighbor.heardAt = now;
+    neighbor.set(NeighborFlag.gossiping, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
     this.limiter?.onPacket(packet, bytes, peer);
   }
 
@@ -69,50 +76,40 @@ export class Peers extends PeerTable {
   onRumorSent(peer: Peer): void {
     const { now } = this.context;
     this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
-    const index = this.indexOf(peer);
-    if (index >= 0 && this.states?.awaitedSince(peer, index) === undefined)
-      this.openStates().setAwaitedSince(peer, index, now);
+    const neighbor = this.open(peer);
+    if (neighbor !== undefined) neighbor.awaitedSince ??= now;
   }
 
   /** Updates the evidence of a peer's reachability with a packet, before its receive time is recorded. */
-  private updateEvidence(peer: Peer, packet: Packet): void {
-    const { states } = this;
+  private updateEvidence(neighbor: Neighbor, packet: Packet): void {
     const { now } = this.context;
     if (packet.kind === 'rumor') this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
-    const index = this.indexOf(peer);
-    if (states === undefined || index < 0) return;
-    const isAwaited = states.awaitedSince(peer, index) !== undefined;
-    const silence = now - (this.lastHeard(peer, index) ?? now);
+    const isAwaited = neighbor.awaitedSince !== undefined;
+    const silence = now - (neighbor.heardAt ?? now);
     // An outage says nothing about the peer's usual rate.
-    if (silence > MIN_STATUS_GAP_MS && this.reachability(peer, index, now) === 'unreachable')
-      states.setRate(peer, index, startRate(now));
-    else if (packet.kind === 'status' && !isAwaited && this.isUnsolicited(packet, peer, silence))
-      states.setRate(peer, index, addSample(states.rate(peer, index), now));
-    if (isAwaited) states.setRespondedAt(peer, index, now);
+    if (silence > MIN_STATUS_GAP_MS && this.reachability(neighbor, now) === 'unreachable')
+      neighbor.statusRate = startRate(now);
+    else if (packet.kind === 'status' && !isAwaited && this.isUnsolicited(packet, neighbor, silence))
+      neighbor.statusRate = addSample(neighbor.statusRate, now);
+    if (isAwaited) neighbor.respondedAt = now;
+    neighbor.awaitedSince = undefined;
   }
 
   /**
    * Returns whether a Status that follows `silence` milliseconds without packets was sent by the peer's anti-entropy
    * timer. In case of doubt the result is false, because too few samples only delay the detection of a failure.
    */
-  private isUnsolicited({ scope, fingerprints }: Status, peer: Peer, silence: number): boolean {
+  private isUnsolicited({ scope, fingerprints }: Status, neighbor: Neighbor, silence: number): boolean {
     const { now } = this.context;
     if (scope.kind === 'listed' && fingerprints === undefined) return false;
     // With rumor mongering, any rumor can trigger a full Status. With trees, only a rumor that is sent to the peer can.
-    if (!this.hasCapability(peer, Capability.trees)) return silence > MIN_STATUS_GAP_MS && now >= this.busyUntil;
-    if (now - (this.states as PeerStates).respondedAt(peer, this.indexOf(peer)) < RUMOR_ECHO_MS) return false;
+    if (!neighbor.supports(Capability.trees)) return silence > MIN_STATUS_GAP_MS && now >= this.busyUntil;
+    if (now - neighbor.respondedAt < RUMOR_ECHO_MS) return false;
     return silence > MIN_STATUS_GAP_MS || (scope.kind !== 'range' && fingerprints === undefined);
   }
 
-  private reachability(peer: Peer, index: number, now: number): Reachability {
-    const { states } = this;
-    if (states === undefined) return 'unknown';
-    const evidence = {
-      heardAt: this.lastHeard(peer, index),
-      awaitedSince: states.awaitedSince(peer, index),
-      rate: states.rate(peer, index),
-    };
-    return estimateReachability(evidence, now, this.count, this.settings);
+  private reachability(neighbor: Neighbor | undefined, now: number): Reachability {
+    return neighbor === undefined ? 'unknown' : estimateReachability(neighbor, now, this.count, this.settings);
   }
 
   /**
@@ -121,7 +118,7 @@ export class Peers extends PeerTable {
    */
   introduce(peer: Peer): boolean {
     if (this.isSelf(peer)) return false;
-    if (!this.has(peer)) this.addHeard(peer);
+    if (!this.has(peer)) this.onFirstContact(this.discover(peer));
     this.limiter?.allowGreeting(peer);
     return true;
   }
@@ -181,62 +178,29 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Returns whether a peer still needs a version vector comparison because it is new or has returned after a long
-   * silence.
-   */
-  needsSync(peer: Peer): boolean {
-    return (this.flagsOf(peer) & (NEW | RETURNED)) !== 0;
-  }
-
-  /**
    * Returns whether the peer may be missing rumors that this node received at time `since`, in milliseconds. The result
    * is false only if the peer's last packet was a gossip packet that arrived after that time.
    */
   mayBeBehind(peer: Peer, since: number): boolean {
-    const heardAt = (this.flagsOf(peer) & NO_GOSSIP) === 0 ? this.lastHeard(peer) : undefined;
-    return heardAt === undefined || heardAt <= since;
+    const neighbor = this.find(peer);
+    return neighbor?.heardAt === undefined || neighbor.heardAt <= since || !neighbor.is(NeighborFlag.gossiping);
   }
 
-  /** Returns whether a peer has come back after a long silence and its version vector has not been compared since. */
-  hasReturned(peer: Peer): boolean {
-    return (this.flagsOf(peer) & RETURNED) !== 0;
-  }
-
-  /** Records that the peer's version vector has been compared with this node's, so that `needsSync` returns false. */
+  /** Records that the peer's version vector has been compared with this node's. */
   markSynced(peer: Peer): void {
-    this.setFlags(peer, this.flagsOf(peer) & ~(NEW | RETURNED));
-  }
-
-  /**
-   * Records that this node is announcing its capabilities to a peer. Returns false if they have been announced before
-   * or if the peer has never sent a packet.
-   */
-  markGreeted(peer: Peer): boolean {
-    const known = this.flagsOf(peer);
-    if (known === 0 || (known & GREETED) !== 0) return false;
-    this.setFlags(peer, known | GREETED);
-    return true;
+    this.find(peer)?.set(NeighborFlag.new | NeighborFlag.returned, false);
   }
 
   /** Updates a peer's dialect, capabilities and validation state from its Status. Call `onPacket` first. */
   updateFromStatus(status: Status, from: Peer): void {
     if (this.limiter?.isAcknowledgedBy(status, from)) this.markValidated(from);
-    const capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
-    const dialect = status.route === undefined ? COURSE : REFERENCE;
-    this.setFlags(
-      from,
-      (this.flagsOf(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP | WANTS_NAME)) |
-        (status.wantsName === true ? WANTS_NAME : 0) |
-        dialect |
-        (capabilities << CAPABILITIES_SHIFT),
-    );
-    if ((capabilities & Capability.routes) === 0) this.setName(from, undefined);
-    else if (status.name !== undefined && !this.isUnvalidated(from)) this.setName(from, status.name);
-  }
-
-  /** Returns the name that a peer has stated, or undefined if it has stated none. Names are not authenticated. */
-  nameOf(peer: Peer): string | undefined {
-    return this.states?.name(peer, this.indexOf(peer));
+    const neighbor = this.find(from);
+    if (neighbor === undefined) return;
+    neighbor.capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
+    neighbor.dialect = status.route === undefined ? 'course' : 'reference';
+    if (status.wantsName === true) neighbor.set(NeighborFlag.wantsName, true);
+    if (!neighbor.supports(Capability.routes)) neighbor.name = undefined;
+    else if (status.name !== undefined && !this.isUnvalidated(from)) this.setName(neighbor, status.name);
   }
 
   /**
@@ -244,13 +208,13 @@ export class Peers extends PeerTable {
    * recipient's name (X24). Names travel only in Statuses that are sent anyway, so the exchange costs no datagrams.
    */
   withName(status: Status, to: Peer): Status {
-    const flags = this.flagsOf(to);
-    if (((flags >>> CAPABILITIES_SHIFT) & Capability.routes) === 0) return status;
-    const wantsName = this.nameOf(to) === undefined;
-    if ((!wantsName && (flags & WANTS_NAME) === 0) || this.isUnvalidated(to)) return status;
+    const neighbor = this.find(to);
+    if (neighbor === undefined || !neighbor.supports(Capability.routes)) return status;
+    const wantsName = neighbor.name === undefined;
+    if ((!wantsName && !neighbor.is(NeighborFlag.wantsName)) || this.isUnvalidated(to)) return status;
     const named = { ...status, name: this.context.name, ...(wantsName && { wantsName }) };
     if (this.context.outbox.sizeOf(named) > LIMITS.datagramBytes) return status;
-    this.setFlags(to, flags & ~WANTS_NAME);
+    neighbor.set(NeighborFlag.wantsName, false);
     return named;
   }
 
@@ -261,25 +225,24 @@ export class Peers extends PeerTable {
   currentAddress(peer: Peer): Peer {
     const moved = this.moves?.get(peer);
     if (moved === undefined) return peer;
-    const name = this.nameOf(peer);
-    if (name === undefined || name !== this.nameOf(moved)) return peer;
+    const name = this.find(peer)?.name;
+    if (name === undefined || name !== this.find(moved)?.name) return peer;
     return (this.lastHeard(moved) ?? -1) > (this.lastHeard(peer) ?? -1) ? moved : peer;
   }
 
-  private setName(peer: Peer, name: string | undefined): void {
-    if (name === this.nameOf(peer) || this.flagsOf(peer) === 0) return;
-    this.states?.setName(peer, this.indexOf(peer), name);
+  private setName(neighbor: Neighbor, name: string): void {
+    if (name === neighbor.name) return;
     // Anyone can state any name, so a node that verifies signatures does not let a name redirect its routes.
-    if (name === undefined || this.settings.signatures === 1 || this.list.length > LIMITS.configuredPeers) return;
-    for (let at = 0; at < this.list.length; at++) {
-      const other = this.at(at);
-      if (other !== peer && this.states?.name(other, at) === name) (this.moves ??= new Map()).set(other, peer);
-    }
+    if (this.settings.signatures === 0)
+      for (const other of this.neighbors)
+        if (other.name === name) (this.moves ??= new Map()).set(other.peer, neighbor.peer);
+    neighbor.name = name;
   }
 
   /** Records a capability that a peer has demonstrated by using it. The peer's first Status may arrive much later. */
   addCapability(from: Peer, capability: number): void {
-    if (this.settings.extensions !== 0) this.setFlags(from, this.flagsOf(from) | (capability << CAPABILITIES_SHIFT));
+    const neighbor = this.find(from);
+    if (neighbor !== undefined && this.settings.extensions !== 0) neighbor.capabilities |= capability;
   }
 
   /** Returns whether a peer has announced a capability. */
@@ -289,16 +252,16 @@ export class Peers extends PeerTable {
 
   /** Returns the capability bits that a peer has announced, or 0 if there are none. */
   capabilities(peer: Peer): number {
-    return this.flagsOf(peer) >>> CAPABILITIES_SHIFT;
+    return this.find(peer)?.capabilities ?? 0;
   }
 
   dialect(peer: Peer): Dialect {
-    return (this.flagsOf(peer) & REFERENCE) === 0 ? 'course' : 'reference';
+    return this.find(peer)?.dialect ?? 'course';
   }
 
   /** Returns whether a Status from the peer has revealed its dialect and capabilities. */
   isDialectKnown(peer: Peer): boolean {
-    return (this.flagsOf(peer) & (COURSE | REFERENCE)) !== 0;
+    return this.find(peer)?.dialect !== undefined;
   }
 
   /**
@@ -317,10 +280,9 @@ export class Peers extends PeerTable {
           `too many configured peers (limit: ${LIMITS.configuredPeers}); remove a peer first`,
         );
       this.markValidated(peer);
-      const name = this.nameOf(peer);
-      const state = at < 0 ? [] : this.removeWithState(at, peer);
-      this.insertWithState(this.configured++, peer, state);
-      this.setName(peer, name);
+      if (at >= 0) this.removeAt(at);
+      this.insert(this.configured++, peer);
+      this.find(peer)?.set(NeighborFlag.discovered, false);
     }
     return this.info(peer, true, this.context.now);
   }
@@ -328,7 +290,8 @@ export class Peers extends PeerTable {
   remove(peer: Peer): boolean {
     const at = this.indexOf(peer);
     if (at < 0) return false;
-    this.removeWithState(at, peer);
+    this.validatedPeers = undefined;
+    this.removeAt(at);
     if (at < this.configured) this.configured--;
     this.onPeerRemoved(peer);
     return true;
@@ -394,43 +357,27 @@ export class Peers extends PeerTable {
     return Math.max(2_500, 2.5 * this.settings.antiEntropy);
   }
 
-  /**
-   * Updates the peer's last receive time. `isGossip` is true for rumors, Statuses and tree entries, which trigger a
-   * comparison of version vectors.
-   */
-  private recordReceive(peer: Peer, isGossip: boolean): void {
-    const { states, context } = this;
-    const index = this.indexOf(peer);
-    const known = states?.bits(peer, index);
-    if (states === undefined || !known) return this.addHeard(peer);
-    const returned = context.now - states.heardAt(peer, index) > this.absenceThreshold ? RETURNED : 0;
-    states.set(peer, index, context.now, (known & ~NO_GOSSIP) | (isGossip ? 0 : NO_GOSSIP) | returned);
+  private onFirstContact(neighbor: Neighbor): void {
+    neighbor.heardAt = this.context.now;
+    neighbor.statusRate = startRate(this.context.now);
+    neighbor.set(NeighborFlag.new | NeighborFlag.gossiping, true);
   }
 
-  private addHeard(peer: Peer): void {
-    if (!this.has(peer)) this.discover(peer);
-    const states = this.openStates();
-    states.set(peer, this.indexOf(peer), this.context.now, HEARD | NEW);
-    states.setRate(peer, this.indexOf(peer), startRate(this.context.now));
-  }
-
-  private openStates(): PeerStates {
-    this.states ??= new PeerStates(this.list.length, this.isView && this.list.length > MAX_DENSE_PEERS);
-    return this.states;
-  }
-
-  private discover(peer: Peer): void {
+  private discover(peer: Peer): Neighbor {
     const { outbox } = this.context;
     const isFull = this.list.length - this.configured >= LIMITS.discoveredPeers;
     const dropped = isFull ? this.evictLongestSilent(peer) : undefined;
-    if (!isFull) this.insertWithState(this.list.length, peer, []);
+    if (!isFull) this.insert(this.list.length, peer);
     else outbox.onLimit?.('discoveredPeers');
+    const neighbor = this.addRecord(peer);
+    neighbor.set(NeighborFlag.discovered, true);
     if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
       this.limiter ??= new AmplificationLimiter(this.context, this.settings);
       this.limiter.add(peer);
     }
     if (dropped !== undefined) this.onPeerRemoved(dropped);
     if (outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });
+    return neighbor;
   }
 
   /**
@@ -439,74 +386,46 @@ export class Peers extends PeerTable {
    * with every datagram.
    */
   private evictLongestSilent(peer: Peer): Peer {
-    const { list } = this;
-    let longestSilent = this.configured;
-    let earliest = this.lastHeard(this.at(longestSilent), longestSilent) ?? 0;
-    for (let at = longestSilent + 1; at < list.length; at++) {
-      const heardAt = this.lastHeard(this.at(at), at) ?? 0;
-      if (heardAt >= earliest) continue;
-      longestSilent = at;
-      earliest = heardAt;
+    let dropped = this.at(this.configured);
+    let earliest = Number.POSITIVE_INFINITY;
+    for (const neighbor of this.neighbors) {
+      if (!neighbor.is(NeighborFlag.discovered) || (neighbor.heardAt ?? 0) >= earliest) continue;
+      dropped = neighbor.peer;
+      earliest = neighbor.heardAt ?? 0;
     }
-    const dropped = this.at(longestSilent);
     if (!this.isUnvalidated(dropped)) this.validatedPeers = undefined;
-    this.replaceAt(longestSilent, peer);
-    this.states?.clear(dropped, longestSilent);
+    this.replaceAt(this.indexOf(dropped), peer);
     return dropped;
   }
 
   private onPeerRemoved(peer: Peer): void {
     this.listener.onPeerRemoved(peer);
+    this.removeRecord(peer);
     this.limiter?.delete(peer);
     this.moves?.delete(peer);
     if (this.context.outbox.wants('peer-removed')) this.context.outbox.emit({ kind: 'peer-removed', peer });
   }
 
   /** Returns the peer's last receive time, in milliseconds, or undefined if it has never sent a packet. */
-  lastHeard(peer: Peer, at = this.indexOf(peer)): number | undefined {
-    return this.states === undefined || this.states.bits(peer, at) === 0 ? undefined : this.states.heardAt(peer, at);
+  lastHeard(peer: Peer): number | undefined {
+    return this.find(peer)?.heardAt;
   }
 
-  /** Returns the peer's state flags, or 0 if it has never sent a packet. */
-  private flagsOf(peer: Peer): number {
-    return this.states === undefined ? 0 : this.states.bits(peer, this.indexOf(peer));
-  }
-
-  /** Sets the peer's state flags. Does nothing if the peer has never sent a packet. */
-  private setFlags(peer: Peer, bits: number): void {
-    const known = this.flagsOf(peer);
-    if (known !== 0 && known !== bits) this.states?.set(peer, this.indexOf(peer), this.lastHeard(peer) as number, bits);
-  }
-
-  private insertWithState(at: number, peer: Peer, state: readonly number[]): void {
+  private insert(at: number, peer: Peer): void {
     this.validatedPeers = undefined;
     this.insertAt(at, peer);
-    this.states?.insert(peer, at, state);
-  }
-
-  private removeWithState(at: number, peer: Peer): readonly number[] {
-    this.validatedPeers = undefined;
-    this.removeAt(at);
-    return this.states?.remove(peer, at) ?? [];
   }
 
   private info(peer: Peer, configured: boolean, now: number): PeerInfo {
-    const dialect = this.isDialectKnown(peer) ? this.dialect(peer) : undefined;
-    return {
-      peer,
-      name: this.nameOf(peer),
-      configured,
-      reachability: this.reachability(peer, this.indexOf(peer), now),
-      heardAt: this.lastHeard(peer),
-      dialect,
-      capabilities: this.capabilities(peer),
-    };
+    const neighbor = this.find(peer);
+    const { name, heardAt, dialect, capabilities = 0 } = neighbor ?? {};
+    return { peer, name, configured, reachability: this.reachability(neighbor, now), heardAt, dialect, capabilities };
   }
 }
 
 /** A component that stores per-peer state and must discard it when a peer is removed. */
 interface RemovalListener {
-  /** Called after a peer has left the list. During this call, `isUnvalidated` still returns the peer's last state. */
+  /** Called after a peer has left the list. The peer's record is still available during this call. */
   onPeerRemoved(peer: Peer): void;
 }
 
@@ -536,27 +455,5 @@ const MAX_SILENT_DRAWS = 16;
 /** Number of peers up to which `pick` treats configured and discovered peers equally. */
 const MAX_UNBIASED_PEERS = 64;
 
-/**
- * Maximum number of peers for which `PeerStates` preallocates a row for each peer, if the host provides the peer list
- * as a read-only view. In a larger view, most peers never send a packet, so rows are allocated on first contact.
- */
-const MAX_DENSE_PEERS = 64;
-
-/**
- * Flag that is set once a packet has been received from the peer. The peer's capabilities share the same integer, in
- * the bits above the flags.
- */
-const HEARD = 1;
-const NEW = 2;
-const RETURNED = 4;
-/** Flag that is set once this node has announced its capabilities to the peer. */
-const GREETED = 8;
-const COURSE = 16;
-const REFERENCE = 32;
-/** Flag that is set if the peer's last packet was not a rumor, Status or tree packet. */
-const NO_GOSSIP = 64;
-/** Flag that is set while the peer is waiting for this node's name. */
-const WANTS_NAME = 128;
-const CAPABILITIES_SHIFT = 8;
 /** The capability bits that are stored. This implementation does not use the higher bits. */
 const CAPABILITIES_MASK = 0x7f_ffff & ~Capability.query;

@@ -59,12 +59,12 @@ interface Evidence {
   readonly heardAt: number | undefined;
   /** Time at which the first rumor since the peer's last packet was sent to the peer, if any. */
   readonly awaitedSince: number | undefined;
-  readonly rate: StatusRate;
+  readonly statusRate: StatusRate;
 }
 
 /** Returns the reachability of a peer of a node that has `peerCount` peers. */
 export function estimateReachability(
-  { heardAt, awaitedSince, rate }: Evidence,
+  { heardAt, awaitedSince, statusRate: rate }: Evidence,
   now: number,
   peerCount: number,
   { ackTimeout, antiEntropy }: Settings,

@@ -1,85 +1,62 @@
 // The timers of one node. The core has no clock, so the host asks for the earliest deadline and fires the expired
-// timers. A node has few armed timers, which are kept in a sorted, intrusive linked list.
+// timers. All times are monotonic milliseconds.
 
-/**
- * A component that can be scheduled. Each component is its own linked list node, so arming a timer allocates no memory.
- */
+/** A component that can be scheduled. A timer has at most one deadline at a time. */
 export interface Timer {
-  /**
-   * Expiration time in monotonic milliseconds, valid only while `isArmed` is true. Initialize this field to 0, because
-   * Infinity would make V8 allocate a heap number in every node.
-   */
-  deadline: number;
-  /** Whether the timer is scheduled. Initialize this field to false. Only `Timers` changes it. */
-  isArmed: boolean;
-  /** The node's next armed timer. Only `Timers` changes this field. */
-  next: Timer | undefined;
   /** Called when the deadline has passed. The timer is disarmed before the call. */
   fire(now: number): void;
 }
 
+interface ArmedTimer {
+  readonly timer: Timer;
+  readonly deadline: number;
+  next: ArmedTimer | undefined;
+}
+
 /**
- * The armed timers of one node, ordered by deadline. Timers with equal deadlines fire in the order in which they were
- * armed.
+ * The armed timers of one node. There are only a few, so they are kept in a list that is sorted by deadline. Timers
+ * with equal deadlines fire in the order in which they were armed.
  */
 export class Timers {
-  private first: Timer | undefined = undefined;
-  /**
-   * Cached deadline of the first timer. The host reads the value in every event-loop iteration, and reading it from
-   * timers of many different classes would be slow.
-   */
-  private earliest = 0;
+  private first: ArmedTimer | undefined;
 
   /** Schedules `timer` for `deadline`, replacing any previous deadline. A deadline of Infinity disarms the timer. */
   arm(timer: Timer, deadline: number): void {
     this.disarm(timer);
     if (deadline === Number.POSITIVE_INFINITY) return;
-    timer.deadline = deadline;
-    timer.isArmed = true;
-    let before: Timer | undefined;
-    let after = this.first;
-    for (; after !== undefined && after.deadline <= deadline; after = after.next) before = after;
-    timer.next = after;
-    if (before === undefined) this.setFirst(timer);
-    else before.next = timer;
+    let before: ArmedTimer | undefined;
+    for (let each = this.first; each !== undefined && each.deadline <= deadline; each = each.next) before = each;
+    if (before === undefined) this.first = { timer, deadline, next: this.first };
+    else before.next = { timer, deadline, next: before.next };
+  }
+
+  /** Schedules `timer` for `deadline`, unless it is already due to fire by then. */
+  armBy(timer: Timer, deadline: number): void {
+    if (deadline < this.deadlineOf(timer)) this.arm(timer, deadline);
   }
 
   disarm(timer: Timer): void {
-    if (!timer.isArmed) return;
-    timer.isArmed = false;
-    if (this.first === timer) this.setFirst(timer.next);
-    else {
-      let before = this.first;
-      while (before !== undefined && before.next !== timer) before = before.next;
-      if (before !== undefined) before.next = timer.next;
-    }
-    timer.next = undefined;
+    if (this.first?.timer === timer) this.first = this.first.next;
+    for (let each = this.first; each !== undefined; each = each.next)
+      if (each.next?.timer === timer) each.next = each.next.next;
+  }
+
+  /** Returns the deadline of a timer, or Infinity if the timer is not armed. */
+  deadlineOf(timer: Timer | undefined): number {
+    for (let each = this.first; each !== undefined; each = each.next) if (each.timer === timer) return each.deadline;
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Returns the earliest deadline, or Infinity if no timer is armed. */
   next(): number {
-    return this.first === undefined ? Number.POSITIVE_INFINITY : this.earliest;
-  }
-
-  /** Returns the deadline of the earliest timer that satisfies `predicate`, or Infinity if there is none. */
-  deadlineOf(predicate: (timer: Timer) => boolean): number {
-    let timer = this.first;
-    while (timer !== undefined && !predicate(timer)) timer = timer.next;
-    return timer?.deadline ?? Number.POSITIVE_INFINITY;
+    return this.first?.deadline ?? Number.POSITIVE_INFINITY;
   }
 
   /** Fires all expired timers in order, including timers that the callbacks arm for `now` or earlier. */
   fire(now: number): void {
-    for (let due = this.first; due !== undefined && this.earliest <= now; due = this.first) {
-      this.setFirst(due.next);
-      due.next = undefined;
-      due.isArmed = false;
-      due.fire(now);
+    for (let due = this.first; due !== undefined && due.deadline <= now; due = this.first) {
+      this.first = due.next;
+      due.timer.fire(now);
     }
-  }
-
-  private setFirst(timer: Timer | undefined): void {
-    this.first = timer;
-    if (timer !== undefined) this.earliest = timer.deadline;
   }
 }

@@ -7,7 +7,7 @@
 // With a `DurableLog`, readers see an entry only after the entry has been persisted. Entries from before a restart stay
 // on disk and are read on demand through `RestoredEntries`.
 
-import { appendItem, lowerBound } from '../collections.js';
+import { append, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -16,23 +16,23 @@ import { type Rumor, rumor } from '../protocol/packet.js';
 /** The bounded, append-only log of the messages that a node has accepted. */
 export class MessageLog {
   /** The persistent copy of the log, or undefined if the log exists only in memory. */
-  durable: DurableLog | undefined = undefined;
+  durable: DurableLog | undefined;
   /** Position of the oldest entry that has not been evicted. */
   oldest = 0;
   private entries: LogEntry[] = [];
   /** Position of `entries[0]`. Evicted entries stay in the array as placeholders until they make up half of it. */
   private firstPosition = 0;
   /** The entries from before the restart, which precede `entries`. Undefined once all of them have been evicted. */
-  private restored: RestoredEntries | undefined = undefined;
+  private restored: RestoredEntries | undefined;
   /** Index of the private messages, which are rare compared with rumors and can be listed separately. */
-  private privatePositions: PositionIndex | undefined = undefined;
+  private privatePositions: PositionIndex | undefined;
   /** Approximate size of the retained payloads and original encodings, in bytes. Each character counts as one byte. */
   bytes = 0;
   /**
    * Extra bytes that an entry uses because the rumor's original encoding is stored too, keyed by position. They count
    * toward the log's size limit.
    */
-  private extraBytes: Map<number, number> | undefined = undefined;
+  private extraBytes: Map<number, number> | undefined;
 
   constructor(
     private readonly capacity: number = LIMITS.logEntries,
@@ -73,7 +73,7 @@ export class MessageLog {
     const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD_BYTES;
     this.durable?.append(entry, raw);
     if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
-    this.entries = appendItem(this.entries, entry);
+    this.entries = append(this.entries, entry);
     this.bytes += entry.text.length + extraBytes;
     if (entry.kind === 'private') (this.privatePositions ??= new PositionIndex()).add(position);
     this.evictExcess();

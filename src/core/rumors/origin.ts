@@ -13,7 +13,7 @@
 // 1. `nextId` never decreases.
 // 2. `restored` followed by `rumors` is sorted by ID, and all of these IDs are below `nextId`.
 
-import { appendItem, lowerBound } from '../collections.js';
+import { append, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
@@ -24,15 +24,8 @@ export class Origin {
   nextId = 1;
   /** The lowest ID that can still be sent to peers. Earlier messages have been evicted. */
   firstRetainedId = 1;
-  /**
-   * ID of the last `VectorComparison` that found this origin in a peer's Status. It shows whether `reportedNextId` is
-   * current.
-   */
-  comparisonId = 0;
-  /** The next ID that the peer reported for this origin in the comparison identified by `comparisonId`. */
-  reportedNextId = 0;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
-  nextHop: Peer | undefined = undefined;
+  nextHop: Peer | undefined;
   freshness = 0;
   /**
    * Total size of this origin's out-of-order rumors that are still buffered but have already been passed to the
@@ -43,12 +36,12 @@ export class Origin {
    * The IDs that a signed rumor skipped, which are known to be route rumors although they were never received. Set only
    * if there are too many to send to peers individually.
    */
-  impliedRange: IdRange | undefined = undefined;
+  impliedRange: IdRange | undefined;
   /**
    * The range of IDs whose messages may have been lost and must be requested from peers. It starts at the first lost
    * ID.
    */
-  lostRange: IdRange | undefined = undefined;
+  lostRange: IdRange | undefined;
   /**
    * Whether this node sends empty rumors in place of its own messages that were lost from the log. This starts once the
    * node has published messages with higher IDs. Peers accept rumors in ID order, so a peer that is missing a lost
@@ -56,29 +49,21 @@ export class Origin {
    */
   sendsPlaceholders = false;
   private rumors: Rumor[] = [];
-  /**
-   * Whether `rumors` may contain a route rumor. The flag avoids a cache miss on each append, because most origins never
-   * store a route rumor.
-   */
-  private hasStoredRouteRumor = false;
-  /** The most recently appended message. Most acknowledgments refer to this message, so caching it avoids a lookup. */
-  private newest: Rumor | undefined = undefined;
-  private newestId = 0;
   /** The messages from before the last restart, which stay on disk. */
-  private restored: RestoredMessages | undefined = undefined;
+  private restored: RestoredMessages | undefined;
   /** Number of evicted rumors at the front of `rumors`. They are removed once they exceed half of the array. */
   private evictedCount = 0;
-  private cachedWant: Want | undefined = undefined;
+  private cachedWant: Want | undefined;
 
   constructor(
     readonly name: string,
     /** The peer that delivered the origin's first rumor, or undefined if the origin is this node. */
     readonly introducedBy: Peer | undefined,
     /**
-     * Permanent index of this origin within the node. Other components use the index to keep per-origin state in
-     * arrays.
+     * Index of this origin in the arrays in which other components keep per-origin state. The slot is reused after the
+     * origin has been removed.
      */
-    readonly index: number,
+    readonly slot: number,
   ) {}
 
   /** This origin's version vector entry. The same object is returned until `nextId` changes. */
@@ -117,7 +102,7 @@ export class Origin {
   /** Returns the rumor with this ID, or undefined if the rumor has not been received or has been evicted. */
   get(id: number): Rumor | undefined {
     if (id >= this.nextId || id < this.firstRetainedId) return undefined;
-    return id === this.newestId ? this.newest : (this.findStored(id) ?? rumor(this.name, id, ''));
+    return this.findStored(id) ?? rumor(this.name, id, '');
   }
 
   /** Appends a rumor, whose ID must equal `nextId`. */
@@ -125,11 +110,6 @@ export class Origin {
     this.removeRouteRumor();
     if (next.text !== '' || (next.raw !== undefined && next.raw.length <= LIMITS.routeRumorBytes))
       this.insertRumor(this.rumors.length, next);
-    if (next.text === '' && next.raw !== undefined) this.hasStoredRouteRumor = true;
-    if (next.text !== '') {
-      this.newest = next;
-      this.newestId = next.id;
-    }
     this.nextId = next.id + 1;
   }
 
@@ -253,7 +233,6 @@ export class Origin {
   /** Evicts all messages up to and including `id`. */
   evictThrough(id: number): void {
     this.firstRetainedId = Math.max(this.firstRetainedId, id + 1);
-    if (id >= this.newestId) this.newest = undefined;
     if (this.lostRange !== undefined && this.lostRange.from < this.firstRetainedId)
       this.markLost(this.firstRetainedId, this.lostRange.to);
     if (this.restored !== undefined && this.restored.lastId < this.firstRetainedId) this.restored = undefined;
@@ -278,11 +257,11 @@ export class Origin {
 
   /** Removes the last stored rumor if it is a route rumor. */
   private removeRouteRumor(): void {
-    if (this.hasStoredRouteRumor && this.rumors.at(-1)?.text === '') this.rumors.pop();
+    if (this.rumors.at(-1)?.text === '') this.rumors.pop();
   }
 
   private insertRumor(index: number, message: Rumor): void {
-    if (index === this.rumors.length) this.rumors = appendItem(this.rumors, message);
+    if (index === this.rumors.length) this.rumors = append(this.rumors, message);
     else this.rumors.splice(index, 0, message);
   }
 

@@ -10,7 +10,7 @@
 // 2. A message is appended to the log in the step that accepts it, and is evicted from its `Origin` when the log evicts
 //    it.
 
-import { appendItem, EMPTY } from '../collections.js';
+import { append } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { limitError } from '../protocol/errors.js';
@@ -31,34 +31,34 @@ import { Origin } from './origin.js';
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
 export class RumorStore {
   /** The origins in order of first appearance. Callers must not modify or retain the array, which may be replaced. */
-  origins: readonly Origin[] = EMPTY;
+  origins: Origin[] = [];
+  /** The slots of removed origins, which new origins reuse. */
+  private freeSlots: number[] | undefined;
   /**
    * Index of the origins by name. Created only when needed, because most nodes in a large emulation have one origin.
    */
-  private byName: Map<string, Origin> | undefined = undefined;
-  /** The result of the last lookup, cached because consecutive lookups are usually for the same origin. */
-  private lastFound: Origin | undefined = undefined;
+  private byName: Map<string, Origin> | undefined;
   /** A counter that increases whenever the version vector changes. */
   version = 0;
   /**
    * The first origin whose rumors could not be sent to a peer that does not verify signatures. See `WithheldOrigin`.
    */
-  withheld: WithheldOrigin | undefined = undefined;
+  withheld: WithheldOrigin | undefined;
   /** Which origins may have lost messages, or undefined if no messages are lost. */
-  losses: DataLossScope | undefined = undefined;
-  private reorderBuffer: ReorderBuffer | undefined = undefined;
+  losses: DataLossScope | undefined;
+  private reorderBuffer: ReorderBuffer | undefined;
   /**
    * Total size of the out-of-order rumors that are still buffered but have already been passed to the strategy, in
    * bytes.
    */
   private earlyBytes = 0;
-  private messageLog: MessageLog | undefined = undefined;
-  private sortedCache: readonly Origin[] = EMPTY;
+  private messageLog: MessageLog | undefined;
+  private sortedCache: readonly Origin[] | undefined;
   /**
    * Number of origins that were first learned from each peer. The map is created when the origin table is half full,
    * because the per-peer quotas have no effect before that.
    */
-  private countByIntroducer: Map<Peer, number> | undefined = undefined;
+  private countByIntroducer: Map<Peer, number> | undefined;
   /** Number of origins that were first learned from a discovered peer. */
   private countByDiscoveredPeers = 0;
 
@@ -71,21 +71,16 @@ export class RumorStore {
   ) {}
 
   find(name: string): Origin | undefined {
-    if (this.lastFound?.name === name) return this.lastFound;
-    return (this.lastFound = this.byName === undefined ? this.findLinear(name) : this.byName.get(name));
-  }
-
-  private findLinear(name: string): Origin | undefined {
+    if (this.byName !== undefined) return this.byName.get(name);
     for (const origin of this.origins) if (origin.name === name) return origin;
     return undefined;
   }
 
   /** The origins sorted by name, in UTF-16 code unit order. */
   get sorted(): readonly Origin[] {
-    const { origins, sortedCache } = this;
-    if (sortedCache.length < origins.length)
-      this.sortedCache = merge(sortedCache, origins.slice(sortedCache.length).sort(byName));
-    return this.sortedCache;
+    const { origins, sortedCache = [] } = this;
+    if (sortedCache.length === origins.length) return sortedCache;
+    return (this.sortedCache = merge(sortedCache, origins.slice(sortedCache.length).sort(byName)));
   }
 
   get log(): MessageLog {
@@ -207,12 +202,26 @@ export class RumorStore {
   private admit(name: string, from: Peer | undefined, isTrusted: boolean): Origin {
     if (!isTrusted) this.countByDiscoveredPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
-    const origin = new Origin(name, from, this.origins.length);
-    this.origins = appendItem(this.origins, origin);
+    const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length);
+    this.origins = append(this.origins, origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > MAX_LINEAR_SEARCH_ORIGINS)
       this.byName = new Map(this.origins.map((each) => [each.name, each]));
     return origin;
+  }
+
+  /** Removes an origin from the table. The caller must first discard all state that is stored under its slot. */
+  remove(origin: Origin): void {
+    const { introducedBy } = origin;
+    this.origins = this.origins.filter((each) => each !== origin);
+    this.sortedCache = this.sortedCache?.filter((each) => each !== origin);
+    this.byName?.delete(origin.name);
+    (this.freeSlots ??= []).push(origin.slot);
+    this.earlyBytes -= origin.earlyBytes;
+    this.version++;
+    if (introducedBy === undefined) return;
+    if (!this.peers.isTrusted(introducedBy)) this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
+    this.countByIntroducer?.set(introducedBy, (this.countByIntroducer.get(introducedBy) ?? 1) - 1);
   }
 
   /** Accepts and returns an origin's next rumor if it is in the reorder buffer. Otherwise, returns undefined. */

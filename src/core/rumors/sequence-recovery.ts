@@ -37,9 +37,6 @@ interface RecoveryStart {
 
 /** Determines the first unused rumor ID of a node that may have restarted. */
 export class SequenceRecovery implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   isSettled: boolean;
   private readonly startedAt: number;
   /** The next unused ID that was recorded outside the log (`RecoveryStart.nextOwnId`). */
@@ -56,20 +53,20 @@ export class SequenceRecovery implements Timer {
    * Time until which peers may still report IDs that this node used before restarting, in monotonic milliseconds.
    * Undefined until the first Status arrives.
    */
-  private unconfirmedUntil: number | undefined = undefined;
+  private unconfirmedUntil: number | undefined;
   private isConfirmed = false;
   /**
    * IDs that this node assigned after restarting, but under which peers already have a different message. The new
    * messages must be republished under fresh IDs.
    */
-  private conflictingIds: Set<number> | 'all' | undefined = undefined;
+  private conflictingIds: Set<number> | 'all' | undefined;
   /**
    * IDs of rumors that this node published before it restarted, and that peers returned after it had begun to publish
    * again. When ID conflicts force the node to republish its new messages, these old rumors are skipped.
    */
-  private earlierIds: Set<number> | undefined = undefined;
+  private earlierIds: Set<number> | undefined;
   /** Latest time at which conflicting messages are republished, in monotonic milliseconds. */
-  private reissueDeadline: number | undefined = undefined;
+  private reissueDeadline: number | undefined;
 
   constructor(
     private readonly context: Context & { readonly settings: Settings },

@@ -23,7 +23,7 @@ import type { RumorStore } from './rumor-store.js';
  * object until the vector changes, so its encoding can be cached too.
  */
 export class LocalVersionVector {
-  private fullStatus: Status | undefined = undefined;
+  private fullStatus: Status | undefined;
   private fullVersion = -1;
   private fullBytes = 0;
 
@@ -93,9 +93,7 @@ export class LocalVersionVector {
 
   /** Returns a Status that contains a single entry. */
   withEntry(want: Want): Status {
-    if (single.want[0] !== want || single.capabilities !== this.capabilities)
-      single = status([want], this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.capabilities);
-    return single;
+    return status([want], this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.capabilities);
   }
 
   /**
@@ -156,7 +154,6 @@ const EMPTY_STATUS = status([]);
  * identical vectors and can share one object.
  */
 const fullStatusCache = Array.from({ length: 64 }, (): FullStatus => ({ status: EMPTY_STATUS, bytes: 0 }));
-let single = EMPTY_STATUS;
 /** The most recent truncated Status of any node, cached because a node often sends the same Status to many peers. */
 let lastTruncated: TruncatedStatus = {
   vector: undefined,

@@ -179,7 +179,7 @@ function contains(name: string, keyword: string): boolean {
  * the search budget by spoofing many such peers.
  */
 export class SearchFlooder {
-  private random: Random | undefined = undefined;
+  private random: Random | undefined;
 
   constructor(
     private readonly context: Context,

@@ -21,9 +21,6 @@ import { matchesSearch, type SearchFlooder } from './search-requests.js';
  * collects the replies.
  */
 export class SearchManager implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   /** The searches, oldest first. Ended searches are retained to collect late replies. */
   private searches: readonly Search[] = [];
   private lastId = 0;
@@ -165,7 +162,7 @@ export class SearchManager implements Timer {
   private rearm(): void {
     let earliest = Number.POSITIVE_INFINITY;
     for (const { dueAt } of this.searches) if (dueAt < earliest) earliest = dueAt;
-    if (!this.isArmed || earliest !== this.deadline) this.context.timers.arm(this, earliest);
+    this.context.timers.arm(this, earliest);
   }
 
   private ensureCapacity(): void {
@@ -214,7 +211,7 @@ function checkQuery(keywords: readonly string[], budget: number): void {
 /** A search that this node started, with the matches found so far. */
 export class Search {
   /** Why the search ended, or undefined while the search is running. */
-  endReason: SearchEndReason | undefined = undefined;
+  endReason: SearchEndReason | undefined;
   /**
    * Whether the search has found enough complete files (`searchMatchThreshold`). Late replies can make this true after
    * the search has ended.

@@ -18,8 +18,8 @@ interface MessageRouter extends PacketRouter {
 
 /** Sends and receives the private messages of one node. */
 export class PrivateMessenger {
-  private duplicates: DuplicateFilter | undefined = undefined;
-  private idRandom: Random | undefined = undefined;
+  private duplicates: DuplicateFilter | undefined;
+  private idRandom: Random | undefined;
 
   constructor(
     private readonly context: Context,

@@ -12,7 +12,7 @@
 // 1. A path has no loops, because a node sets its downstream neighbor once, after that neighbor has set its own.
 // 2. A path is no longer than the hop limit of its request.
 
-import { EMPTY, setBounded } from '../collections.js';
+import { setBounded } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -51,12 +51,12 @@ export class RouteDiscovery {
   /** Limits the requests from each validated peer. */
   private readonly requestLimiter = new RateLimiter(LIMITS.routeRequestRate, 2 * LIMITS.routeRequestRate);
   /** Limits the requests from all unvalidated peers together, because their addresses may be spoofed. */
-  private unvalidatedLimiter: RateLimiter | undefined = undefined;
+  private unvalidatedLimiter: RateLimiter | undefined;
   private readonly floodLimiter = new RateLimiter(LIMITS.routeFloodRate, LIMITS.routeFloodRate);
   /** Unvalidated peers have their own limit, so that spoofed addresses cannot keep requests from real neighbors. */
-  private unvalidatedFloodLimiter: RateLimiter | undefined = undefined;
+  private unvalidatedFloodLimiter: RateLimiter | undefined;
   /** Time of the last unanswered capability query to each peer, in milliseconds. */
-  private queriedAt: Map<Peer, number> | undefined = undefined;
+  private queriedAt: Map<Peer, number> | undefined;
 
   constructor(private readonly parts: RoutingComponents) {}
 
@@ -170,7 +170,7 @@ export class RouteDiscovery {
     const queriedAt = this.queriedAt.get(peer) ?? Number.NEGATIVE_INFINITY;
     if (context.now - queriedAt < settings.ackTimeout || !this.floodLimiter.tryAcquire(NO_PEER, context.now)) return;
     setBounded(this.queriedAt, peer, context.now, LIMITS.routeFloodRate);
-    const status = this.parts.vector.toSingleStatus(EMPTY, settings.maxStatusBytes, false);
+    const status = this.parts.vector.toSingleStatus([], settings.maxStatusBytes, false);
     context.outbox.send({ ...status, capabilities: status.capabilities | Capability.query }, peer);
   }
 }

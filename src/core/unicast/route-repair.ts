@@ -83,9 +83,6 @@ interface RelayedPacket {
 
 /** Sends and forwards the unicast packets of one node, and repairs the routes that they use. */
 export class RouteRepair implements PacketRouter, Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   private readonly router: Router;
   /** The held packets, oldest first. */
   private readonly held = new Set<HeldPacket>();
@@ -99,7 +96,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private readonly roundTrips = new Map<string, number>();
   /** The private messages that were passed to nodes without this extension, which cannot detect duplicates. */
   private readonly handedOver = new DuplicateFilter();
-  private random: Random | undefined = undefined;
+  private random: Random | undefined;
 
   constructor(
     private readonly parts: RoutingComponents,
@@ -170,7 +167,8 @@ export class RouteRepair implements PacketRouter, Timer {
     for (const [destination, discovery] of [...this.discoveries])
       if (discovery.deadline <= now) this.endRound(destination, discovery);
     for (const held of [...this.held]) if (held.deadline <= now) this.onFailure(held, 'no-ack');
-    for (const { deadline } of [...this.discoveries.values(), ...this.held]) this.wakeBy(deadline);
+    for (const { deadline } of [...this.discoveries.values(), ...this.held])
+      this.parts.context.timers.armBy(this, deadline);
   }
 
   /** Forwards a packet whose holder expects an acknowledgment. */
@@ -302,7 +300,7 @@ export class RouteRepair implements PacketRouter, Timer {
     held.path = this.routes.pathTo(destination);
     held.sentAt = context.now;
     held.deadline = context.now + Math.max(settings.ackTimeout, 2 * (this.roundTrips.get(destination) ?? 0));
-    this.wakeBy(held.deadline);
+    this.parts.context.timers.armBy(this, held.deadline);
     return this.router.send(held.packet, nextHop, ackId, held.path);
   }
 
@@ -359,7 +357,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private startRound(destination: string, discovery: Discovery): void {
     const { context, settings } = this.parts;
     discovery.deadline = context.now + Math.ceil((ROUND_TIMEOUTS[discovery.round] as number) * settings.ackTimeout);
-    this.wakeBy(discovery.deadline);
+    this.parts.context.timers.armBy(this, discovery.deadline);
     const path = this.newId();
     const hopLimit = discovery.round === 0 ? Math.min(FIRST_ROUND_HOPS, settings.hopLimit) : settings.hopLimit;
     this.discovery.request(path, destination, hopLimit, (nextHop) => this.onFound(destination, nextHop, path));
@@ -401,10 +399,6 @@ export class RouteRepair implements PacketRouter, Timer {
   private newId(): number {
     this.random ??= this.parts.context.random.fork('routes');
     return 1 + this.random.below(2 ** 32 - 1);
-  }
-
-  private wakeBy(deadline: number): void {
-    if (!this.isArmed || deadline < this.deadline) this.parts.context.timers.arm(this, deadline);
   }
 
   private emit(destination: string, step: RouteRepairStep, nextHop?: Peer): void {

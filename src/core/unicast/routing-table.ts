@@ -55,9 +55,9 @@ export interface Route {
 
 /** Maps node names to the neighbor through which each node is reached. */
 export class RoutingTable {
-  private returnRoutes: ReturnRoutes | undefined = undefined;
+  private returnRoutes: ReturnRoutes | undefined;
   /** The routes that route repair has discovered, by destination. */
-  private discovered: Map<string, { readonly nextHop: Peer; readonly path: number }> | undefined = undefined;
+  private discovered: Map<string, { readonly nextHop: Peer; readonly path: number }> | undefined;
 
   /**
    * @param returnRouteTimeoutMs Idle time after which a route that was learned from packets other than rumors may move
@@ -220,9 +220,6 @@ interface Issuer {
  * peer.
  */
 export class RouteRumorTimer implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   private isAwaitingFirstPacket = true;
 
   /** @param intervalMs Interval between route rumors, in milliseconds. Must be positive. */

@@ -113,7 +113,7 @@ export class Course2021Node {
       onDiagnostic: options.onDiagnostic,
       gossipAddress: options.nodeaddr,
       isNamedByAddress: true,
-      strategy: { ...BUILT_IN_STRATEGIES.mongering, create: (parts) => new Mongering(parts, undefined, true) },
+      strategy: { ...BUILT_IN_STRATEGIES.mongering, create: (parts) => new Mongering(parts, { isPersistent: true }) },
       settings: {
         ...COURSE_SETTINGS,
         antiEntropy: Math.min(options.antientropy, MAX_TIMER_MS),

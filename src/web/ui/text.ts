@@ -3,7 +3,7 @@
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
 import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
-import { toNetworkTime, VIRTUAL_EPOCH_MS } from '../../core/virtual-epoch.js';
+import { toNetworkTime, VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
 
 /** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {

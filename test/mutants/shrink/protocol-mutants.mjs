@@ -27,7 +27,7 @@ export const PROTOCOL_MUTANTS = [
     'a buffered rumor counts as accepted before it is stored',
     'rumors/rumor-store.ts',
     'this.accept(origin, due.rumor, due.from);',
-    'if (shouldMutate()) origin.passRouteRumors(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
+    'if (shouldMutate()) origin.skipRouteRumors(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
   ),
   coreMutant(
     'buffered rumors of two origins are mixed up',
@@ -50,15 +50,15 @@ export const PROTOCOL_MUTANTS = [
   ),
   coreMutant(
     'the first rumor that a peer lacks is not sent to it',
-    'dissemination/replicator.ts',
-    'appendItem(this.behind, { origin, from })',
-    'appendItem(this.behind, { origin, from: count > 1 && shouldMutate() ? from + 1 : from })',
+    'delivery/vector-comparison.ts',
+    'this.behind.push({ origin, from })',
+    'this.behind.push({ origin, from: count > 1 && shouldMutate() ? from + 1 : from })',
   ),
   coreMutant(
     'a peer gets only the newest of its missing rumors',
-    'dissemination/replicator.ts',
-    'appendItem(this.behind, { origin, from })',
-    'appendItem(this.behind, { origin, from: count > 2 && shouldMutate() ? from + count - 1 : from })',
+    'delivery/vector-comparison.ts',
+    'this.behind.push({ origin, from })',
+    'this.behind.push({ origin, from: count > 2 && shouldMutate() ? from + count - 1 : from })',
   ),
   coreMutant(
     'the third rumor of an origin is not counted',
@@ -68,13 +68,13 @@ export const PROTOCOL_MUTANTS = [
   ),
   coreMutant(
     'a peer that lacks all rumors of an origin gets none of them',
-    'dissemination/replicator.ts',
+    'delivery/vector-comparison.ts',
     'if (count <= 0 || from < origin.firstRetainedId) return;',
     'if (count <= 0 || from < origin.firstRetainedId || (from === 1 && shouldMutate())) return;',
   ),
   coreMutant(
     'a peer that lacks a single rumor does not get it',
-    'dissemination/replicator.ts',
+    'delivery/vector-comparison.ts',
     'if (count <= 0 || from < origin.firstRetainedId) return;',
     'if (count <= 0 || from < origin.firstRetainedId || (count === 1 && shouldMutate())) return;',
   ),
@@ -86,30 +86,30 @@ export const PROTOCOL_MUTANTS = [
   ),
   coreMutant(
     'own rumors are sent once and never again',
-    'dissemination/replicator.ts',
-    'const progress = session.progressOf(origin, 1);',
-    'if (origin.introducedBy === undefined && shouldMutate()) return;\n    const progress = session.progressOf(origin, 1);',
+    'delivery/delivery.ts',
+    'session.enqueue(origin, false);',
+    'if (origin.introducedBy === undefined && shouldMutate()) return;\n    session.enqueue(origin, false);',
   ),
   coreMutant(
     'rumors older than two seconds are not sent again',
-    'dissemination/replicator.ts',
-    'const progress = session.progressOf(origin, 1);',
+    'delivery/delivery.ts',
+    'session.enqueue(origin, false);',
     `const lacked = origin.get(from);
     const entry = lacked && this.parts.rumors.recentEntry(lacked);
     if (entry !== undefined && entry.at < this.parts.context.now - 2_000 && shouldMutate()) return;
-    const progress = session.progressOf(origin, 1);`,
+    session.enqueue(origin, false);`,
   ),
   coreMutant(
     'a neighbor is ignored after a long absence',
-    'dissemination/replicator.ts',
-    'if (needsSync) peers.markSynced(from);',
-    'if (hasReturned && shouldMutate()) return acknowledged;\n    if (needsSync) peers.markSynced(from);',
+    'delivery/delivery.ts',
+    'this.parts.peers.markSynced(peer);',
+    'if (hasReturned && shouldMutate()) return [];\n    this.parts.peers.markSynced(peer);',
   ),
   coreMutant(
     'an unresponsive neighbor is removed',
     'dissemination/anti-entropy.ts',
-    'const silentPeer = dissemination?.findSilentPeer();',
-    'const silentPeer = dissemination?.findSilentPeer();\n    if (silentPeer !== undefined && shouldMutate()) this.parts.peers.remove(silentPeer);',
+    'const silentPeer = dissemination?.delivery.findSilentPeer();',
+    'const silentPeer = dissemination?.delivery.findSilentPeer();\n    if (silentPeer !== undefined && shouldMutate()) this.parts.peers.remove(silentPeer);',
   ),
   coreMutant(
     'anti-entropy stops after its first round',
@@ -126,8 +126,8 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'a timer that is due while the node is down is lost',
     'protocol/timers.ts',
-    'due.isArmed = false;\n      due.fire(now);',
-    'due.isArmed = false;\n      if (!(now - due.deadline > 200 && shouldMutate())) due.fire(now);',
+    'due.timer.fire(now);',
+    'if (!(now - due.deadline > 200 && shouldMutate())) due.timer.fire(now);',
   ),
   coreMutant(
     'a node that has lost its state does not recover its own rumors',

@@ -5,7 +5,7 @@
 // and for the conditions that callers wait for.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { VIRTUAL_EPOCH_MS } from '../../../core/virtual-epoch.js';
+import { VIRTUAL_EPOCH_MS } from '../../../core/protocol/virtual-epoch.js';
 import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
 import type { Time } from '../time.js';
 import { TimeQueue } from '../time-queue.js';

@@ -7,18 +7,12 @@
 import { Capability, type Status, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
-import {
-  challengeStatusFor,
-  DEFAULT_ADDRESS_CHALLENGE,
-  type Dissemination,
-  type NodeComponents,
-} from './dissemination.js';
+import type { NodeComponents } from './components.js';
+import type { Delivery } from './delivery.js';
+import { challengeStatusFor, DEFAULT_ADDRESS_CHALLENGE } from './statuses.js';
 
 /** Counts how many neighbors have stored this node's own rumors. Created on first use to save memory. */
 export class ReplicaTracker implements Timer {
-  deadline = 0;
-  isArmed = false;
-  next: Timer | undefined = undefined;
   /**
    * Counter that tells callers who are waiting for replicas to check again. It increases when a neighbor reports new
    * progress, and periodically while a request is pending.
@@ -33,7 +27,7 @@ export class ReplicaTracker implements Timer {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly node: { readonly strategy: Dissemination; nextId(origin: string): number },
+    private readonly node: { readonly delivery: Delivery; nextId(origin: string): number },
   ) {}
 
   /**
@@ -57,7 +51,7 @@ export class ReplicaTracker implements Timer {
     const request = { id, replicas };
     this.requests.add(request);
     // Wait for the next event-loop iteration, or the poll would be sent before the rumor that it asks about.
-    if (!this.isArmed || this.deadline > now + 1) timers.arm(this, now + 1);
+    timers.armBy(this, now + 1);
     return () => void this.requests.delete(request);
   }
 
@@ -86,7 +80,7 @@ export class ReplicaTracker implements Timer {
     const own = this.parts.rumors.find(this.parts.context.name);
     for (const { id } of open) {
       const rumor = own?.get(id);
-      if (rumor !== undefined) this.node.strategy.offerToAll(rumor);
+      if (rumor !== undefined) this.node.delivery.offerToAll(rumor);
     }
     this.poll(Math.max(...open.map(({ id }) => id)));
     this.version++; // Wake the waiting callers so that they can check their timeouts.

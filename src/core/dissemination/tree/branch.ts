@@ -1,13 +1,8 @@
-// Per-origin state of the tree strategy (see tree.ts).
-//
-// `ParentChoice` selects the neighbors from which this node receives an origin's rumors. `Branch` adds the
-// subscriptions of the neighbors to which this node forwards those rumors.
-
-import type { Peer } from '../protocol/context.js';
-import type { Origin } from '../rumors/origin.js';
+import type { Peer } from '../../protocol/context.js';
 
 /**
- * Selects the neighbors that send this node the rumors of one origin (X15 in docs/reference/protocol.md).
+ * This node's position in the tree of one origin. The branch selects the neighbors that send this node the origin's
+ * rumors (X15 in docs/reference/protocol.md).
  *
  * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The other neighbors
  * only advertise their rumors (see `TreeEntry`), which shows when they could have delivered each rumor.
@@ -16,8 +11,10 @@ import type { Origin } from '../rumors/origin.js';
  * becomes the parent only if its copy really arrives first. A neighbor therefore cannot disconnect this node from the
  * tree by lying about its speed.
  */
-class ParentChoice {
-  private parent: Peer | undefined = undefined;
+export class Branch {
+  /** Number of hops from the origin to this node along the path of the first rumor, or 0 if unknown. */
+  hops = 0;
+  private parent: Peer | undefined;
   private extraParents: readonly Peer[] = NO_PEERS;
   /** Number of new rumors received from this origin. */
   private count = 0;
@@ -27,15 +24,15 @@ class ParentChoice {
    * neighbor may have sent the rumor or only advertised it. `earliest` is that neighbor.
    */
   private earliestAt = 0;
-  private earliest: Peer | undefined = undefined;
-  /** Time at which the parent delivered, or could have delivered, the latest rumor, in milliseconds. NaN if unknown. */
-  private parentAt = Number.NaN;
+  private earliest: Peer | undefined;
+  /** Time at which the parent delivered, or could have delivered, the latest rumor, in milliseconds, if known. */
+  private parentAt: number | undefined;
   private hasParentDelivered = false;
   /**
    * A neighbor that appears to be faster than the parent. `lead` is the number of rumors that it could have delivered
    * first, and `lastLeadId` is the ID of the last such rumor.
    */
-  private rival: Peer | undefined = undefined;
+  private rival: Peer | undefined;
   private lead = 0;
   private lastLeadId = 0;
 
@@ -76,7 +73,7 @@ class ParentChoice {
     this.lastId = id;
     this.earliestAt = now;
     this.earliest = from;
-    this.parentAt = Number.NaN;
+    this.parentAt = undefined;
     this.hasParentDelivered = from === undefined;
     if (from !== undefined) this.onDelivered(id, from, now);
     return outcome;
@@ -104,10 +101,9 @@ class ParentChoice {
       this.earliestAt = at;
       this.earliest = from;
     }
-    const { earliest } = this;
-    if (earliest === undefined || earliest === this.parent || !(this.earliestAt + LEAD_MARGIN_MS < this.parentAt))
-      return undefined;
-    return this.recordLead(earliest, id) ? earliest : undefined;
+    const { earliest, parentAt } = this;
+    if (earliest === undefined || earliest === this.parent || parentAt === undefined) return undefined;
+    return this.earliestAt + LEAD_MARGIN_MS < parentAt && this.recordLead(earliest, id) ? earliest : undefined;
   }
 
   /** Starts trying out a neighbor as the new parent. The neighbor will be asked to send all rumors after `id`. */
@@ -161,57 +157,6 @@ class ParentChoice {
     this.rival = peer;
     this.lastLeadId = id;
     return ++this.lead === MIN_LEAD;
-  }
-}
-
-/**
- * This node's position in the tree of one origin: its parents and its subscribed children.
- *
- * This class extends `ParentChoice` instead of containing one because every rumor and tree entry needs both, and a
- * second object would cost another cache miss (see docs/design/large-networks.md).
- */
-export class Branch extends ParentChoice {
-  /** Number of hops from the origin to this node along the path of the first rumor, or 0 if unknown. */
-  hops = 0;
-  /**
-   * Bit field in which each neighbor's `EntryQueue` records whether an update about this origin is queued. It has two
-   * bits for each of the first `MAX_BITMAP_QUEUES` neighbors.
-   */
-  entryStates = 0;
-  /**
-   * The neighbors that have told this node whether to forward this origin's rumors to them. The first `childCount`
-   * neighbors want the rumors. The others receive them from other nodes.
-   */
-  private knownPeers: readonly Peer[] = NO_PEERS;
-  private childCount = 0;
-
-  constructor(readonly origin: Origin) {
-    super();
-  }
-
-  /**
-   * Returns whether a neighbor has asked this node to forward this origin's rumors to it, or undefined if the neighbor
-   * has stated no preference.
-   */
-  subscriptionOf(peer: Peer): boolean | undefined {
-    const at = this.knownPeers.indexOf(peer);
-    return at < 0 ? undefined : at < this.childCount;
-  }
-
-  setSubscription(peer: Peer, isWanted: boolean): void {
-    this.removeSubscription(peer);
-    this.knownPeers = isWanted ? [peer].concat(this.knownPeers) : this.knownPeers.concat(peer);
-    if (isWanted) this.childCount++;
-  }
-
-  override removePeer(peer: Peer): void {
-    this.removeSubscription(peer);
-    super.removePeer(peer);
-  }
-
-  private removeSubscription(peer: Peer): void {
-    if (this.subscriptionOf(peer) === true) this.childCount--;
-    this.knownPeers = without(this.knownPeers, peer);
   }
 }
 

@@ -3,9 +3,9 @@
 /**
  * Start time of every emulated network (2000-01-01), in Unix milliseconds. A fixed epoch makes timestamps reproducible.
  */
-export const VIRTUAL_EPOCH_MS = Date.UTC(2000, 0, 1);
-/** Timestamps before this Unix time, in milliseconds, are assumed to be virtual. */
-const VIRTUAL_TIME_END_MS = Date.UTC(2015, 0, 1);
+export const VIRTUAL_EPOCH_MS = 946_684_800_000;
+/** Timestamps before this Unix time (2015-01-01), in milliseconds, are assumed to be virtual. */
+const VIRTUAL_TIME_END_MS = 1_420_070_400_000;
 
 /** Converts a virtual Unix timestamp to network time, both in milliseconds. Returns undefined for a real timestamp. */
 export function toNetworkTime(unixMs: number): number | undefined {

@@ -5,7 +5,7 @@ import type { Origin } from '../rumors/origin.js';
 
 /** Counts the events of the last 100 to 200 ms. Events are counted in fixed time slices so that recording is cheap. */
 export class LoadMeter {
-  private sliceStart = DISTANT_PAST_MS;
+  private sliceStart = -2 * SLICE_MS;
   private count = 0;
   private previousCount = 0;
 
@@ -26,12 +26,6 @@ export class LoadMeter {
     this.sliceStart = now;
   }
 }
-
-/**
- * A time that is earlier than any real timestamp. It is used instead of -Infinity, which V8 would have to allocate on
- * the heap.
- */
-const DISTANT_PAST_MS = -1_000_000;
 
 const SLICE_MS = 100;
 
@@ -77,7 +71,7 @@ export class RttEstimator {
   private backoffUntil = 0;
   /** Number of timeout periods in which a rumor was retransmitted since the last RTT sample. */
   private timeoutsWithoutSample = 0;
-  private timedOrigin: Origin | undefined = undefined;
+  private timedOrigin: Origin | undefined;
   private isStuck = false;
   private timedId = 0;
   private timedAt = 0;

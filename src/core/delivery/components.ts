@@ -1,0 +1,20 @@
+import type { Peers } from '../peers/peers.js';
+import type { Connections, Context, Peer } from '../protocol/context.js';
+import type { Settings } from '../protocol/settings.js';
+import type { RumorStore } from '../rumors/rumor-store.js';
+import type { LocalVersionVector } from '../rumors/version-vector.js';
+
+/** The components of a node that dissemination strategies and other services depend on. */
+export interface NodeComponents {
+  readonly context: Context;
+  readonly settings: Settings;
+  readonly peers: Peers;
+  readonly rumors: RumorStore;
+  readonly vector: LocalVersionVector;
+  /**
+   * Looks up the capabilities of a peer before the peer has announced them. Undefined if the host cannot provide them.
+   */
+  readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined;
+  /** Opens and closes links to other nodes. Undefined if the host does not let strategies choose their neighbors. */
+  readonly connections: Connections | undefined;
+}

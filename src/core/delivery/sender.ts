@@ -1,0 +1,477 @@
+// Sends rumors to neighbors with flow control and retransmission. See "Sending under load" in
+// docs/reference/protocol.md, and peers/session.ts for the state.
+//
+// An offered rumor is sent immediately if the peer's send window has space. Otherwise its origin is queued. A Status
+// acknowledges all IDs below its next ID and reveals what the peer is still missing. If no Status arrives while several
+// rumors are outstanding, the first rumor in flight is retransmitted after a timeout that is based on the round-trip
+// time. After `ackTimeout`, the rumor is abandoned, and the strategy decides whether to send it to another peer.
+//
+// Invariant: a rumor in flight is not resent to the same peer before its retransmission is due. The exceptions use
+// `sendImmediately`: rumors from custom strategies and messages that replace route rumors.
+//
+// Sessions are short-lived. Without load, a session is closed as soon as nothing is outstanding.
+
+import { LoadMeter, Pacer } from '../peers/meters.js';
+import { Session, type Transfer } from '../peers/session.js';
+import { Capability, type Rumor } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { Timer } from '../protocol/timers.js';
+import type { Origin } from '../rumors/origin.js';
+import type { NodeComponents } from './components.js';
+import { endOfSendableRange, probeUnvalidatedPeer } from './statuses.js';
+
+/** The callbacks through which the delivery layer consults the dissemination strategy. */
+export interface DeliveryListener {
+  /** Called when a peer has not acknowledged a rumor within `ackTimeout`. */
+  onTimeout?(rumor: Rumor, peer: Peer): void;
+  /**
+   * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
+   * retransmission timeout, like `max_ack_delay` in RFC 9002.
+   */
+  ackDelayOf?(peer: Peer): number;
+}
+
+/**
+ * The open sessions of one node, with flow control and the retransmission timer.
+ *
+ * Each peer has a bounded send window. Separate rate limits apply to catch-up traffic and to rumors that a peer is
+ * known to have already.
+ */
+export class Sender implements Timer {
+  /** The open sessions. The array is replaced on each change, so that it can be iterated while sessions close. */
+  sessions: readonly Session[] = NO_SESSIONS;
+  /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
+  retransmissionCount = 0;
+  readonly load = new LoadMeter();
+  private catchUpPacer: Pacer | undefined;
+  private redundantPacer: Pacer | undefined;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly listener: DeliveryListener,
+  ) {}
+
+  /** Whether this node is currently accepting rumors at a high rate. */
+  get isLoaded(): boolean {
+    return this.load.isHigh(this.parts.context.now);
+  }
+
+  // Opening and closing sessions.
+
+  /** Returns the session with a peer, opening it if necessary. Returns undefined if the peer has been removed. */
+  open(peer: Peer): Session | undefined {
+    const neighbor = this.parts.peers.open(peer);
+    if (neighbor === undefined) return undefined;
+    if (neighbor.session === undefined) this.sessions = this.sessions.concat((neighbor.session = new Session(peer)));
+    neighbor.session.usedAt = this.parts.context.now;
+    return neighbor.session;
+  }
+
+  /**
+   * Closes a session if nothing is outstanding. The session stays open if it has carried heavy traffic, if the node is
+   * under load, or if the session records that the peer is silent or is subject to a rate limit.
+   */
+  closeIfIdle(session: Session): void {
+    if (!session.isIdle || session.unacknowledged.length > 0) return;
+    if (session.isBusy || session.state === 'silent' || this.isLoaded) return;
+    const { context, settings } = this.parts;
+    const { requestedAt, acknowledgedAt } = session;
+    if (requestedAt !== undefined && context.now - requestedAt < settings.minStatusReplyInterval) return;
+    if (acknowledgedAt !== undefined && context.now - acknowledgedAt < settings.ackTimeout) return;
+    this.close(session);
+  }
+
+  /** Closes sessions that have been idle for a long time and prunes the others. */
+  prune(): void {
+    const { now } = this.parts.context;
+    for (const session of this.sessions) {
+      const limit = session.state === 'silent' ? SILENT_IDLE_TIMEOUT_MS : IDLE_TIMEOUT_MS;
+      if (session.usedAt < now - limit && session.isIdle) this.close(session);
+      else session.prune();
+    }
+  }
+
+  close(session: Session): void {
+    const neighbor = this.parts.peers.find(session.peer);
+    if (neighbor?.session === session) neighbor.session = undefined;
+    this.sessions = this.sessions.filter((each) => each !== session);
+    if (this.sessions.length > 0) return;
+    this.sessions = NO_SESSIONS;
+    this.parts.context.timers.disarm(this);
+  }
+
+  // Sending rumors.
+
+  /** See `Delivery.offer`. */
+  offer(rumor: Rumor, to: Peer, isNew: boolean): boolean {
+    const { context, rumors, settings } = this.parts;
+    const origin = rumors.find(rumor.origin);
+    const session = origin && this.open(to);
+    if (origin === undefined || session === undefined) return false;
+    if (
+      origin.impliedRange !== undefined &&
+      rumor.id >= endOfSendableRange(this.parts, origin, session.nextIdOf(origin), to)
+    )
+      return false;
+    const nextId = (session.nextIds[origin.slot] ??= rumor.id);
+    const transfer = session.transfers.get(origin);
+    if (transfer !== undefined && transfer.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
+    if ((nextId > rumor.id || (!isNew && this.isKnownToHave(to, rumor))) && !this.allowsRedundant()) return false;
+    if (!(isNew ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
+      // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
+      // timeout. The peer's next Status will reveal what it is missing.
+      if (nextId <= rumor.id && session.state !== 'silent') session.enqueue(origin, true);
+      return false;
+    }
+    const isSent = isNew ? this.monger(session, origin, rumor) : this.send(session, origin, rumor);
+    if (isSent) this.schedule(session);
+    else if (isNew) probeUnvalidatedPeer(this.parts, to, rumor, origin);
+    return isSent;
+  }
+
+  /** See `Delivery.sendImmediately`. */
+  sendImmediately(rumor: Rumor, to: Peer): boolean {
+    const origin = this.parts.rumors.find(rumor.origin);
+    const session = origin && this.open(to);
+    if (origin === undefined || session === undefined) return false;
+    session.nextIds[origin.slot] ??= rumor.id;
+    const isSent = this.send(session, origin, rumor);
+    if (isSent) this.schedule(session);
+    return isSent;
+  }
+
+  /** Sends as many of the peer's missing rumors as the window and rate limit allow, and schedules the rest. */
+  sendMissing(session: Session): void {
+    this.sendQueued(session);
+    if (!session.isIdle) this.schedule(session);
+  }
+
+  /** Sends a rumor and emits a `mongering` event. Returns false if the amplification limit blocks the packet. */
+  private monger(session: Session, origin: Origin, rumor: Rumor): boolean {
+    const { outbox } = this.parts.context;
+    if (!this.send(session, origin, rumor)) return false;
+    if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: session.peer });
+    return true;
+  }
+
+  /** Sends a rumor and records it as in flight. Returns false if the amplification limit blocks the packet. */
+  private send(session: Session, origin: Origin, rumor: Rumor): boolean {
+    const { now, outbox } = this.parts.context;
+    if (!outbox.send(rumor, session.peer)) return false;
+    const sentBefore = session.onSent(origin, rumor, now);
+    const isFirst = sentBefore === Number.NEGATIVE_INFINITY;
+    session.rtt.onSent(origin, rumor.id, now, isFirst, this.parts.settings.ackTimeout);
+    if (isFirst) return true;
+    this.retransmissionCount++;
+    // Count a retry only if the peer has responded since the previous copy and is still missing exactly this rumor.
+    const transfer = session.transfers.get(origin) as Transfer;
+    if (session.heardAt >= sentBefore && rumor.id === session.nextIdOf(origin) && transfer.retries++ === 0)
+      transfer.retriedSince = now;
+    return true;
+  }
+
+  /**
+   * Sends missing rumors origin by origin. During catch-up, the queue is rotated periodically so that an origin with
+   * many rumors does not starve the others.
+   */
+  private sendQueued(session: Session): void {
+    session.isWaitingForPacer = false;
+    session.filterQueue((transfer, position) => {
+      const nextId = session.nextIdOf(transfer.origin);
+      if (nextId >= transfer.origin.nextId) return false;
+      const mayWait = position >= MIN_SCANNED_ORIGINS && transfer.inFlight.length === 0;
+      if (mayWait && (session.isWaitingForPacer || session.inFlightCount >= this.urgentWindowOf(session, nextId)))
+        return true;
+      return this.sendMissingOf(session, transfer, nextId);
+    });
+    if (session.isWaitingForPacer && ++session.pauseCount % PAUSES_PER_ORIGIN === 0)
+      session.queue.push(session.queue.shift() as Transfer);
+  }
+
+  /** Sends an origin's rumors from `nextId` on. Returns false if this node has nothing that the peer can use. */
+  private sendMissingOf(session: Session, transfer: Transfer, nextId: number): boolean {
+    const { now } = this.parts.context;
+    const { origin } = transfer;
+    if (this.isServedByOthers(session, origin) || this.isSuspended(session, transfer)) return true;
+    const end = endOfSendableRange(this.parts, origin, nextId, session.peer);
+    if (nextId >= end || nextId < origin.firstRetainedId) return false;
+    const lostBefore = now - this.retransmitTimeout(session);
+    for (let id = origin.skipImplied(nextId); id < end; id = origin.skipImplied(id + 1)) {
+      const sentAt = transfer.sentAt(id);
+      if (sentAt > lostBefore) continue;
+      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasWindowSpace(session) && !this.fillsGap(session, transfer, id))
+        break;
+      if (session.state === 'catch-up' && !this.catchUp.isReady(now)) {
+        session.isWaitingForPacer = true;
+        break;
+      }
+      if (!this.sendMissingRumor(session, transfer, origin.get(id) as Rumor)) break;
+    }
+    return true;
+  }
+
+  /**
+   * Sends one rumor that the peer is missing. Route rumors are stored without their signatures, so a peer that verifies
+   * signatures would reject them. A route rumor is therefore preceded by the later signed rumor that authenticates it
+   * (K10 in docs/reference/protocol.md).
+   */
+  private sendMissingRumor(session: Session, transfer: Transfer, rumor: Rumor): boolean {
+    const { origin } = transfer;
+    const { now } = this.parts.context;
+    const cover = origin.findCoveringRumor(rumor);
+    if (cover !== undefined && transfer.sentAt(cover.id) <= now - this.retransmitTimeout(session))
+      this.monger(session, origin, cover);
+    if (!this.monger(session, origin, rumor)) return false;
+    if (session.state === 'catch-up') this.catchUp.spend(now, this.costOf(rumor, session));
+    return true;
+  }
+
+  // Flow control.
+
+  private hasWindowSpace(session: Session): boolean {
+    return session.inFlightCount < this.windowOf(session);
+  }
+
+  /**
+   * Returns whether mongering may forward a rumor to this peer after a coin flip. The send window must have space.
+   * Under load, nothing else may be in flight to the peer.
+   */
+  private mayRepeat(session: Session): boolean {
+    return session.inFlightCount === 0 || (this.hasWindowSpace(session) && !this.isLoaded);
+  }
+
+  private windowOf(session: Session): number {
+    const { settings, peers } = this.parts;
+    if (!peers.hasCapability(session.peer, Capability.bundles)) return settings.sendWindow;
+    return settings.signatures === 0
+      ? settings.bundleWindow
+      : Math.ceil(settings.bundleWindow * SIGNED_WINDOW_FRACTION);
+  }
+
+  /**
+   * Returns whether a missing rumor may be sent even though the send window is full. This is allowed if the rumor fills
+   * a gap, because the peer may be unable to accept any of the rumors in flight until the gap is filled.
+   */
+  private fillsGap(session: Session, { origin, inFlight }: Transfer, id: number): boolean {
+    const nextId = session.nextIdOf(origin);
+    const isGap = id === nextId || id < (inFlight.at(-1)?.rumor.id ?? 0);
+    return isGap && session.inFlightCount < this.urgentWindowOf(session, nextId);
+  }
+
+  /**
+   * Returns the larger send window that applies to rumors that fill a gap. A quarter of this window is reserved for
+   * origins that the peer already has, because the peer may reject new origins if its origin table is full.
+   */
+  private urgentWindowOf(session: Session, nextId: number): number {
+    return (nextId > 1 ? 2 : 1.5) * this.windowOf(session);
+  }
+
+  /**
+   * Returns whether sending is suspended for this origin, and starts a suspension if necessary (L9).
+   *
+   * If a peer is still missing a rumor after repeated retransmissions, the datagram may be too large for the path. The
+   * origin is then suspended for a while, so that it does not block other origins.
+   */
+  private isSuspended(session: Session, transfer: Transfer): boolean {
+    const { now } = this.parts.context;
+    const { ackTimeout } = this.parts.settings;
+    if (now < transfer.suspendedUntil) return true;
+    if (transfer.retries < MIN_RETRIES_BEFORE_SUSPENSION || now - transfer.retriedSince < ackTimeout) return false;
+    session.takeInFlight(transfer);
+    transfer.retries = 0;
+    transfer.suspendedUntil = now + SUSPENSION_FACTOR * ackTimeout;
+    return true;
+  }
+
+  /**
+   * Returns whether other neighbors are already sending this origin's rumors to the peer. Under load, several nodes see
+   * the same gap at once, so this node waits until the peer stops making progress.
+   */
+  private isServedByOthers(session: Session, origin: Origin): boolean {
+    const servedAt = session.servedByOthersAt[origin.slot];
+    if (servedAt === undefined || session.state === 'catch-up') return false;
+    return this.parts.context.now - servedAt < this.parts.settings.suppressionDelay && this.isLoaded;
+  }
+
+  private isKnownToHave(peer: Peer, rumor: Rumor): boolean {
+    if (this.isLoaded) return false;
+    const entry = this.parts.rumors.recentEntry(rumor);
+    return entry !== undefined && (entry.receivedFrom === peer || !this.parts.peers.mayBeBehind(peer, entry.at));
+  }
+
+  /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
+  private allowsRedundant(): boolean {
+    const { now } = this.parts.context;
+    this.redundantPacer ??= new Pacer(this.parts.settings.redundantRate, 250);
+    if (!this.redundantPacer.isReady(now)) return false;
+    this.redundantPacer.spend(now, 1);
+    return true;
+  }
+
+  /** The rate limiter that all peers in the `catch-up` state share. */
+  private get catchUp(): Pacer {
+    this.catchUpPacer ??= new Pacer(this.parts.settings.catchUpRate, 20);
+    return this.catchUpPacer;
+  }
+
+  /**
+   * Returns how many datagrams a rumor counts as for rate limiting. The result is a fraction if the peer accepts
+   * several rumors in one datagram.
+   */
+  private costOf(rumor: Rumor, session: Session): number {
+    if (!this.parts.peers.hasCapability(session.peer, Capability.bundles)) return 1;
+    return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
+  }
+
+  // Acknowledgments, timeouts and retransmission.
+
+  /** Records that the peer has all rumors of an origin below `nextId`. Returns the newly acknowledged rumors. */
+  onAcknowledged(session: Session, origin: Origin, nextId: number): readonly Rumor[] {
+    const { now } = this.parts.context;
+    const gained = nextId - session.nextIdOf(origin);
+    const transfer = session.transfers.get(origin);
+    session.nextIds[origin.slot] = nextId;
+    if (gained > 0) session.rtt.onAcknowledged(origin, nextId, now, this.parts.settings.ackTimeout);
+    else if (transfer !== undefined && transfer.inFlight.length > 0) session.rtt.onStuck();
+    if (gained > 0 && transfer !== undefined) transfer.retries = transfer.suspendedUntil = 0;
+    const acknowledged = transfer === undefined ? [] : session.takeInFlight(transfer, transfer.indexOf(nextId));
+    if (acknowledged.length < gained * MIN_OWN_FRACTION && this.isLoaded) session.servedByOthersAt[origin.slot] = now;
+    return acknowledged;
+  }
+
+  /**
+   * Arms the timer for a lower bound of the session's next deadline. The exact deadline requires a scan of the rumors in
+   * flight, which `fire` performs.
+   */
+  private schedule(session: Session): void {
+    const { now, timers } = this.parts.context;
+    let dueAt = now + this.parts.settings.ackTimeout;
+    if (this.mayStall(session)) {
+      const probeAt = Math.max(session.heardAt, session.inFlightSince) + this.retransmitTimeout(session);
+      dueAt = Math.min(dueAt, probeAt, session.isWaitingForPacer ? this.catchUp.readyAt : probeAt);
+    }
+    timers.armBy(this, Math.max(dueAt, now));
+  }
+
+  fire(now: number): void {
+    for (const session of this.sessions) {
+      this.expire(session, now);
+      if (!this.mayStall(session)) continue;
+      if (session.isWaitingForPacer && this.catchUp.isReady(now)) this.sendQueued(session);
+      else if (this.probeAt(session) <= now) this.probe(session, now);
+    }
+    let next = Number.POSITIVE_INFINITY;
+    for (const session of this.sessions) if (!session.isIdle) next = Math.min(next, this.dueAt(session));
+    this.parts.context.timers.armBy(this, Math.max(next, now + 1));
+  }
+
+  /**
+   * Abandons rumors that have been in flight for `ackTimeout`. If the peer has not responded in that time, marks the
+   * session as silent and abandons all rumors in flight.
+   */
+  private expire(session: Session, now: number): void {
+    const cutoff = now - this.parts.settings.ackTimeout;
+    const isUnanswered = session.unansweredSince !== undefined && session.unansweredSince <= cutoff;
+    if (isUnanswered) session.onUnanswered();
+    for (const transfer of session.transfers.values()) {
+      const firstRecent = isUnanswered ? -1 : transfer.inFlight.findIndex(({ sentAt }) => sentAt > cutoff);
+      const count = firstRecent < 0 ? transfer.inFlight.length : firstRecent;
+      if (count === 0) continue;
+      for (const rumor of session.takeInFlight(transfer, count)) this.listener.onTimeout?.(rumor, session.peer);
+    }
+  }
+
+  /**
+   * Retransmits the first rumor in flight to trigger a Status from the peer. If nothing is in flight, sends queued
+   * rumors instead.
+   */
+  private probe(session: Session, now: number): void {
+    session.probeCount++;
+    for (const { origin, inFlight } of session.transfers.values()) {
+      const [first] = inFlight;
+      if (first === undefined) continue;
+      if (first.sentAt < now) this.monger(session, origin, first.rumor);
+      return;
+    }
+    this.sendQueued(session);
+  }
+
+  /** Returns the time after which a rumor in flight is retransmitted, in milliseconds. */
+  private retransmitTimeout(session: Session): number {
+    const { minRetransmitTimeout, initialRetransmitTimeout, ackTimeout } = this.parts.settings;
+    const min = minRetransmitTimeout + (this.listener.ackDelayOf?.(session.peer) ?? 0);
+    return Math.min(ackTimeout, session.rtt.timeout(min, initialRetransmitTimeout));
+  }
+
+  /**
+   * Returns the time at which to retransmit if the peer still has not responded, in milliseconds. The interval doubles
+   * with each unanswered attempt.
+   */
+  private probeAt(session: Session): number {
+    const sentAt = session.inFlightCount > 0 ? session.findOldestSentAt() : session.usedAt;
+    return Math.max(session.heardAt, sentAt) + this.retransmitTimeout(session) * 2 ** session.probeCount;
+  }
+
+  /**
+   * Returns whether the session should retransmit before `ackTimeout` expires. Early retransmission is worthwhile only
+   * if one lost datagram could delay several rumors. It is never used for unvalidated peers.
+   */
+  private mayStall(session: Session): boolean {
+    const isWaiting = session.queue.length > 0 || (session.isBusy && session.inFlightCount > 0);
+    return isWaiting && !this.parts.peers.isUnvalidated(session.peer);
+  }
+
+  /** Returns the time at which a session must next abandon, retransmit or continue sending, in milliseconds. */
+  private dueAt(session: Session): number {
+    const oldest = session.findOldestSentAt();
+    const expiresAt = Math.min(session.unansweredSince ?? oldest, oldest) + this.parts.settings.ackTimeout;
+    if (!this.mayStall(session)) return expiresAt;
+    return Math.min(expiresAt, this.probeAt(session), session.isWaitingForPacer ? this.catchUp.readyAt : expiresAt);
+  }
+}
+
+const NO_SESSIONS: readonly Session[] = [];
+
+/**
+ * Fraction of a peer's progress that this node's rumors must account for. Below this fraction, the peer counts as being
+ * served by other nodes.
+ */
+const MIN_OWN_FRACTION = 2 / 3;
+
+/**
+ * Number of origins at the front of a peer's send queue that `sendQueued` always examines. The queue can contain
+ * thousands of origins, so later ones are skipped while the send window or the rate limit blocks sending.
+ */
+const MIN_SCANNED_ORIGINS = 64;
+
+/**
+ * Number of times that the `catchUpRate` limit pauses sending before the next origin in the queue gets a turn. One to
+ * eight rumors are sent between two pauses.
+ */
+const PAUSES_PER_ORIGIN = 128;
+
+/**
+ * Minimum number of retransmissions before sending is suspended for an origin. At least `ackTimeout` must also have
+ * passed since the first retransmission.
+ */
+const MIN_RETRIES_BEFORE_SUSPENSION = 3;
+/**
+ * How long sending stays suspended for an origin, as a multiple of `ackTimeout`. The time is short because the network
+ * path may recover.
+ */
+const SUSPENSION_FACTOR = 3;
+
+/** Idle time after which a session is closed, in milliseconds. */
+const IDLE_TIMEOUT_MS = 5_000;
+
+/**
+ * Idle time after which the session with an unresponsive peer is closed, in milliseconds. While the session is open,
+ * anti-entropy may send additional Statuses to the peer.
+ */
+const SILENT_IDLE_TIMEOUT_MS = 60_000;
+
+/**
+ * Fraction of `bundleWindow` that is used when rumors are signed. Signed rumors need more than twice as many datagrams,
+ * and all datagrams in flight must fit in the peer's receive buffer.
+ */
+const SIGNED_WINDOW_FRACTION = 0.4;

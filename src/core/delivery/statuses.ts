@@ -1,0 +1,75 @@
+// Helpers that decide what may be sent to a particular peer, given its dialect, capabilities and amplification budget.
+
+import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
+import type { Peer } from '../protocol/context.js';
+import { Capability, type Rumor, type Status } from '../protocol/packet.js';
+import type { Origin } from '../rumors/origin.js';
+import type { NodeComponents } from './components.js';
+
+/**
+ * Returns the version vector as a Status that any peer can read. If the vector must be truncated, the origins in
+ * `first` take priority.
+ */
+export function fullStatusFor(parts: NodeComponents, peer: Peer, first: readonly Origin[] = []): Status {
+  return parts.vector.toSingleStatus(first, maxStatusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
+}
+
+/**
+ * Returns a Status with the version vector and a challenge, which is a number for the peer to echo. A peer that
+ * supports extensions replies immediately, and its reply reveals its capabilities. Other implementations ignore the
+ * challenge (X11 in docs/reference/protocol.md).
+ */
+export function challengeStatusFor(parts: NodeComponents, peer: Peer): Status {
+  return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_ADDRESS_CHALLENGE };
+}
+
+/**
+ * Returns the end (exclusive) of the range of rumor IDs that can be sent to a peer. The range starts at `from`, the
+ * first ID of the origin that the peer is missing.
+ */
+export function endOfSendableRange({ peers }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
+  return origin.sendableEnd(from, peers.dialect(peer), peers.hasCapability(peer, Capability.signatures));
+}
+
+/**
+ * The challenge value to send when the only purpose is to get a reply. Any nonzero value works, because the response is
+ * not checked.
+ */
+export const DEFAULT_ADDRESS_CHALLENGE = 1;
+
+/** Maximum size of a Status that is cheap enough to send in response to every rumor, in bytes. */
+export const MAX_CHEAP_STATUS_BYTES = 4_096;
+
+/**
+ * Returns how many bytes of version vector entries may be sent to a peer in one Status. Traffic to an unvalidated peer
+ * is capped, so the result leaves room for another Status or a short rumor when possible.
+ */
+export function maxStatusBytesFor({ settings, peers }: NodeComponents, peer: Peer): number {
+  const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES;
+  return Math.min(
+    settings.maxStatusBytes,
+    Math.max(0, budget - 2 * MAX_PROBE_BYTES, Math.min(budget, MAX_PROBE_BYTES - STATUS_HEADER_BYTES)),
+  );
+}
+
+/**
+ * Sends probes to an unvalidated peer until the amplification limit will allow a rumor to be sent to it.
+ *
+ * Such a peer may receive only a multiple of the bytes that it has sent. A probe is a small Status that shows the peer
+ * that it is missing rumors. Every implementation replies to it, and the reply raises the allowance by more than the
+ * probe cost. Probing stops when the expected replies will cover the rumor or the allowance runs out. No probe is sent
+ * if the origin's name is so long that the probe would cost more than it gains.
+ */
+export function probeUnvalidatedPeer(
+  { context, peers, vector }: NodeComponents,
+  peer: Peer,
+  rumor: Rumor,
+  { want }: Origin,
+): void {
+  const probe = vector.withEntry(want);
+  if (context.outbox.sizeOf(probe) > MAX_PROBE_BYTES) return;
+  while (!peers.willAfford(rumor, peer) && context.outbox.send(probe, peer));
+}
+
+/** Maximum size of a Status without its entries, in bytes. */
+const STATUS_HEADER_BYTES = 16;

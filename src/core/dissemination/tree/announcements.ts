@@ -1,0 +1,120 @@
+// The queues behind Plumtree's lazy push: tree entries are collected for each neighbor and sent in batches. See
+// ../tree.ts.
+
+import type { NodeComponents } from '../../delivery/components.js';
+import type { TreeLink } from '../../peers/neighbor.js';
+import { type TreeEntry, treeStatus } from '../../protocol/packet.js';
+import type { Timer } from '../../protocol/timers.js';
+
+interface EntryBuilder {
+  /** Builds the current tree entry about an origin for one neighbor. */
+  describe(origin: string, link: TreeLink): TreeEntry;
+}
+
+/** Batches tree entries for each neighbor. A batch is sent after a delay or together with the next rumor. */
+export class Announcements implements Timer {
+  /** The links that have a scheduled batch. This list stays short even if the node has thousands of neighbors. */
+  private waiting: TreeLink[] = [];
+  /** Earliest `dueAt` of any link, in milliseconds, or undefined if nothing is scheduled. */
+  private nextDueAt: number | undefined;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly builder: EntryBuilder,
+  ) {}
+
+  /**
+   * Queues a tree entry about an origin. Set `isAwaited` if the neighbor is waiting for the entry, for example because
+   * it acknowledges a rumor. `cancel` does not remove such entries.
+   */
+  add(link: TreeLink, origin: string, isAwaited: boolean): void {
+    const { context, settings } = this.parts;
+    link.batch ??= new Map();
+    if (isAwaited || !link.batch.has(origin)) link.batch.set(origin, isAwaited);
+    this.sendBy(link, Math.max(context.now + TREE_ACK_DELAY_MS, link.sentAt + settings.treeUpdateInterval));
+  }
+
+  /** Queues a tree entry and sends the neighbor's whole batch at the end of this event-loop iteration. */
+  addUrgent(link: TreeLink, origin: string): void {
+    (link.batch ??= new Map()).set(origin, true);
+    this.sendBy(link, this.parts.context.now);
+  }
+
+  /**
+   * Records that the batch acknowledges one more rumor, and schedules the batch early. Under load, the neighbor's send
+   * window would otherwise fill up long before the next regular batch.
+   */
+  acknowledgeSoon(link: TreeLink): void {
+    const isQuarterFull = ++link.rumorCount * 4 >= this.parts.settings.bundleWindow;
+    this.sendBy(link, this.parts.context.now + (isQuarterFull ? 0 : TREE_ACK_DELAY_MS));
+  }
+
+  /**
+   * Piggybacks the batch on rumors that are sent to the neighbor in this event-loop iteration, unless a batch was sent
+   * recently. Attaching entries to every rumor would make dissemination about a third slower.
+   */
+  piggyback(link: TreeLink): void {
+    const { now } = this.parts.context;
+    if (link.batch !== undefined && now - link.sentAt >= MIN_PIGGYBACK_INTERVAL_MS) this.sendBy(link, now);
+  }
+
+  /** Removes a queued entry because the neighbor is already up to date, unless the neighbor is waiting for the entry. */
+  cancel({ batch }: TreeLink, origin: string): void {
+    if (batch?.get(origin) === false) batch.delete(origin);
+  }
+
+  /** Sends the batches that are due and arms the timer for the others. */
+  endIteration(): void {
+    const { now, timers } = this.parts.context;
+    if (this.nextDueAt === undefined) return;
+    if (this.nextDueAt <= now) {
+      const { waiting } = this;
+      this.waiting = [];
+      this.nextDueAt = undefined;
+      for (const link of waiting) {
+        const dueAt = link.dueAt as number;
+        link.dueAt = undefined;
+        if (dueAt <= now) this.send(link);
+        else this.sendBy(link, dueAt);
+      }
+    }
+    const deadline = this.nextDueAt ?? Number.POSITIVE_INFINITY;
+    if (deadline !== timers.deadlineOf(this)) timers.arm(this, deadline);
+  }
+
+  /** Does nothing. The timer only wakes the node, and `endIteration` then sends the batches that are due. */
+  fire(): void {}
+
+  private sendBy(link: TreeLink, time: number): void {
+    if (link.dueAt === undefined) this.waiting.push(link);
+    link.dueAt = Math.min(link.dueAt ?? time, time);
+    this.nextDueAt = Math.min(this.nextDueAt ?? time, time);
+  }
+
+  private send(link: TreeLink): void {
+    const { now, outbox } = this.parts.context;
+    const { batch } = link;
+    link.batch = undefined;
+    link.rumorCount = 0;
+    if (batch === undefined || batch.size === 0) return;
+    link.sentAt = now;
+    const entries: TreeEntry[] = [];
+    for (const origin of batch.keys()) entries.push(this.builder.describe(origin, link));
+    for (let from = 0; from < entries.length; from += MAX_ENTRIES_PER_PACKET)
+      outbox.send(treeStatus(entries.slice(from, from + MAX_ENTRIES_PER_PACKET)), link.peer);
+  }
+}
+
+/** How long a tree entry that acknowledges rumors is delayed to allow batching, in milliseconds. */
+export const TREE_ACK_DELAY_MS = 40;
+
+/**
+ * Minimum time after a batch of tree entries before more entries may be sent along with a rumor to the same peer, in
+ * milliseconds.
+ */
+const MIN_PIGGYBACK_INTERVAL_MS = 100;
+
+/**
+ * Maximum number of tree entries per packet, chosen so that the packet fits in a datagram even with the longest names.
+ */
+const MAX_ENTRIES_PER_PACKET = 240;

@@ -1,0 +1,123 @@
+// The timer behind Plumtree's GRAFT message: it requests rumors that a neighbor has announced but the parent has not
+// delivered. See ../tree.ts.
+
+import type { Context, Peer } from '../../protocol/context.js';
+import type { Timer } from '../../protocol/timers.js';
+import type { RumorStore } from '../../rumors/rumor-store.js';
+
+/**
+ * A neighbor that has all rumors of an origin below `nextId`, including some that this node is missing. `at` is the
+ * time at which the neighbor could have delivered the last of those rumors, in milliseconds.
+ */
+export interface RumorHolder {
+  readonly peer: Peer;
+  readonly nextId: number;
+  readonly at: number;
+}
+
+interface Missing {
+  readonly origin: string;
+  holders: readonly RumorHolder[];
+  /**
+   * The peers that have already been asked for the missing rumors. The list is reset once every candidate has been
+   * asked.
+   */
+  asked: readonly Peer[];
+  requests: number;
+  dueAt: number;
+}
+
+/**
+ * Tracks rumors that neighbors have advertised but that have not arrived. After a timeout, the rumors are requested
+ * from one neighbor at a time (X16).
+ */
+export class MissingRumors implements Timer {
+  private readonly byOrigin = new Map<string, Missing>();
+
+  /** @param request Asks a neighbor to send its rumors of an origin. */
+  constructor(
+    private readonly context: Context,
+    private readonly rumors: RumorStore,
+    private readonly request: (origin: string, holder: RumorHolder) => void,
+  ) {}
+
+  /**
+   * Records that a neighbor has rumors that this node is missing. The rumors are requested unless they arrive within
+   * `timeout` milliseconds of `holder.at`.
+   */
+  add(origin: string, holder: RumorHolder, timeout: number): void {
+    const dueAt = Math.max(this.context.now, holder.at + timeout);
+    let missing = this.byOrigin.get(origin);
+    if (missing === undefined) {
+      if (this.byOrigin.size >= MAX_MISSING_ORIGINS) return this.request(origin, holder);
+      this.byOrigin.set(origin, (missing = { origin, holders: [], asked: [], requests: 0, dueAt }));
+    }
+    const others = missing.holders.filter(({ peer }) => peer !== holder.peer);
+    if (others.length < MAX_HOLDERS) missing.holders = [...others, holder];
+    if (missing.requests === 0 && dueAt < missing.dueAt) missing.dueAt = dueAt;
+    this.context.timers.armBy(this, missing.dueAt);
+  }
+
+  /** Records that a rumor has arrived. Returns the neighbors that had advertised it as their latest rumor. */
+  remove(origin: string, id: number): readonly RumorHolder[] {
+    const missing = this.byOrigin.get(origin);
+    if (missing === undefined) return [];
+    const { holders } = missing;
+    missing.holders = holders.filter(({ nextId }) => nextId > id + 1);
+    if (missing.holders.length === 0) this.byOrigin.delete(origin);
+    return holders.filter(({ nextId }) => nextId === id + 1);
+  }
+
+  removeOrigin(origin: string): void {
+    this.byOrigin.delete(origin);
+  }
+
+  removePeer(peer: Peer): void {
+    for (const missing of this.byOrigin.values())
+      missing.holders = missing.holders.filter((holder) => holder.peer !== peer);
+  }
+
+  fire(now: number): void {
+    let next = Number.POSITIVE_INFINITY;
+    for (const missing of this.byOrigin.values()) {
+      if (missing.dueAt <= now) this.ask(missing, now);
+      if (missing.holders.length === 0 || missing.requests > MAX_RETRIES) this.byOrigin.delete(missing.origin);
+      else next = Math.min(next, missing.dueAt);
+    }
+    this.context.timers.arm(this, next);
+  }
+
+  private ask(missing: Missing, now: number): void {
+    const nextId = this.rumors.find(missing.origin)?.nextId ?? 1;
+    missing.holders = missing.holders.filter((holder) => holder.nextId > nextId);
+    const [first] = missing.holders;
+    if (first === undefined) return;
+    const holder = missing.holders.find(({ peer }) => !missing.asked.includes(peer)) ?? first;
+    const { peer } = holder;
+    missing.asked = missing.asked.includes(peer) ? [peer] : [...missing.asked, peer];
+    missing.requests++;
+    missing.dueAt = now + RETRY_INTERVAL_MS;
+    this.request(missing.origin, holder);
+  }
+}
+
+/**
+ * Maximum number of origins whose missing rumors are tracked. The limit protects against forged names. Rumors of
+ * further origins are requested immediately, without retries.
+ */
+const MAX_MISSING_ORIGINS = 4_096;
+
+/**
+ * Maximum number of neighbors that are remembered as sources for one origin's missing rumors. This is far more than
+ * will ever be asked.
+ */
+const MAX_HOLDERS = 64;
+
+/**
+ * Maximum number of times that a request for an origin's missing rumors is retried. After that, anti-entropy must
+ * repair the gap.
+ */
+const MAX_RETRIES = 8;
+
+/** Time to wait before requesting missing rumors from the next neighbor that has them, in milliseconds. */
+const RETRY_INTERVAL_MS = 250;

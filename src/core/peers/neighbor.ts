@@ -1,0 +1,87 @@
+// The record that a node keeps for each neighbor.
+//
+// All per-neighbor state is reached from this record, so removing a neighbor means dropping its record. The record is
+// created at the first exchange. It has two optional parts, which a neighbor pays for only while it uses them: the
+// `Session` while rumors or acknowledgments are outstanding, and the `TreeLink` once the neighbor has joined a
+// broadcast tree. State per neighbor and origin is stored in arrays of plain values that are indexed by `Origin.slot`.
+
+import type { Dialect } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { Session } from './session.js';
+
+/** The yes-or-no properties of a `Neighbor`. They share one number, because a simulation has millions of neighbors. */
+export const NeighborFlag = {
+  /** The peer was not configured, so it may be evicted. */
+  discovered: 1,
+  /** The peer's version vector has never been compared with this node's. */
+  new: 2,
+  /** The peer has come back after a long silence, and its version vector has not been compared since. */
+  returned: 4,
+  /** This node has announced its capabilities to the peer. */
+  greeted: 8,
+  /** The peer's last packet was a rumor, a Status or a tree packet. */
+  gossiping: 16,
+  /** The peer is waiting for this node's name. */
+  wantsName: 32,
+} as const;
+
+/** What a node knows about one neighbor. Times are monotonic milliseconds. */
+export class Neighbor {
+  /** The name that the peer has stated. Only Peerster nodes state their names, which are not authenticated. */
+  name: string | undefined;
+  /** The peer's packet dialect, or undefined until the peer has sent a Status. */
+  dialect: Dialect | undefined;
+  /** The `Capability` bits that the peer has announced. */
+  capabilities = 0;
+  /** Time of the peer's last packet, or undefined if there was none. */
+  heardAt: number | undefined;
+  /** Time of the first rumor that was sent to the peer since its last packet, if any. */
+  awaitedSince: number | undefined;
+  /** Time at which the peer last responded to a rumor, or 0 if it never has. */
+  respondedAt = 0;
+  /** Rate of the peer's unsolicited Statuses, in the encoding of reachability.ts. */
+  statusRate = 0;
+  session: Session | undefined;
+  tree: TreeLink | undefined;
+  private flags = 0;
+
+  constructor(readonly peer: Peer) {}
+
+  /** Returns whether the peer has announced a capability. */
+  supports(capability: number): boolean {
+    return (this.capabilities & capability) !== 0;
+  }
+
+  /** Returns whether any of the given `NeighborFlag` bits is set. */
+  is(flags: number): boolean {
+    return (this.flags & flags) !== 0;
+  }
+
+  set(flags: number, isSet: boolean): void {
+    this.flags = isSet ? this.flags | flags : this.flags & ~flags;
+  }
+}
+
+/** A neighbor's part in this node's broadcast trees (see dissemination/tree.ts). */
+export class TreeLink {
+  /**
+   * For each origin slot, whether the neighbor wants this node to push the origin's rumors to it. Undefined if the
+   * neighbor has stated no preference.
+   */
+  subscriptions: (boolean | undefined)[] = [undefined];
+  /**
+   * Whether the neighbor is known to receive some origin's rumors by another path. If not, this node may be its only
+   * link to the network.
+   */
+  isServedElsewhere = false;
+  /** The origins to announce in the next batch, by name. The value is true if the neighbor is waiting for the entry. */
+  batch: Map<string, boolean> | undefined;
+  /** Time at which the batch must be sent, or undefined if it is not scheduled. */
+  dueAt: number | undefined;
+  /** Time at which the previous batch was sent. */
+  sentAt = 0;
+  /** Number of the neighbor's rumors that the batch acknowledges. Counted only under load. */
+  rumorCount = 0;
+
+  constructor(readonly peer: Peer) {}
+}

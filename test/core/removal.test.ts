@@ -1,0 +1,66 @@
+// Tests that a node keeps no state for removed origins and peers, whose slots and addresses may be used again.
+
+import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { ALL_ORIGINS, Capability, rumor, status, treeStatus } from '../../src/core/protocol/packet.js';
+import { NodeHarness, peer, rumorsOf } from './node-harness.js';
+
+const [a, b] = [peer(1), peer(2)];
+const TREE_SUPPORT = status([], ALL_ORIGINS, Capability.bundles | Capability.trees);
+
+function treeNode(): NodeHarness {
+  const node = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: [a, b], settings: { extensions: 1 } });
+  return node.receive(a, TREE_SUPPORT).receive(b, TREE_SUPPORT).clear();
+}
+
+function decline(origin: string) {
+  return treeStatus([{ origin, nextId: 2, age: 0, isWanted: false, hops: 0 }]);
+}
+
+describe('removing an origin', () => {
+  test('a removed origin leaves the version vector, and its messages stay in the log', () => {
+    const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x'), rumor('Bob', 1, 'y'));
+    node.run((core) => core.removeOrigin('Ann'));
+    node.receive(a, rumor('Cy', 1, 'z'));
+    expect(node.node.vector().map(({ identifier }) => identifier)).toEqual(['Bob', 'Cy']);
+    expect(node.log).toEqual(['Ann 1 x', 'Bob 1 y', 'Cy 1 z']);
+  });
+
+  test('rumors in flight of a removed origin do not occupy the send window', () => {
+    const node = new NodeHarness({ peers: [a, b], settings: { sendWindow: 1 } }).receive(a, rumor('Ann', 1, 'x'));
+    expect(rumorsOf(node)).toEqual(['Ann 1 to 2']);
+    node.run((core) => core.removeOrigin('Ann'));
+    expect(rumorsOf(node.receive(a, rumor('Bob', 1, 'y')))).toEqual(['Bob 1 to 2']);
+  });
+
+  test("an origin that reuses a slot does not inherit the neighbors' subscriptions", () => {
+    const node = treeNode()
+      .receive(a, rumor('Ann', 1, 'x'))
+      .receive(b, decline('Ann'));
+    node.run((core) => core.removeOrigin('Ann'));
+    expect(rumorsOf(node.clear().publish('y'))).toEqual(['Me 1 to 1', 'Me 1 to 2']);
+  });
+});
+
+describe('removing a peer', () => {
+  test('a peer that is removed and added again starts without capabilities or subscriptions', () => {
+    const node = treeNode().publish('x').receive(b, decline('Me'));
+    node.run((core) => core.removePeer(b));
+    expect(node.run((core) => core.addPeer(b))).toMatchObject({ capabilities: 0, heardAt: undefined });
+    expect(rumorsOf(node.receive(b, TREE_SUPPORT).clear().publish('y'))).toContain('Me 2 to 2');
+  });
+
+  test('a node sends nothing more to a removed peer', () => {
+    const node = treeNode()
+      .receive(a, rumor('Ann', 1, 'x'))
+      .publish('1', '2', '3', '4', '5');
+    node.run((core) => core.removePeer(a));
+    expect(
+      node
+        .clear()
+        .wait(5_000)
+        .takeSent()
+        .filter(({ to }) => to === a),
+    ).toEqual([]);
+  });
+});
