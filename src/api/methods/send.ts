@@ -1,8 +1,8 @@
-// The handlers of SendMessage and BatchSendMessages. Both publish a `PublishRequest`, which SendMessage fills with a single
-// message.
+// The handlers of SendMessage and BatchSendMessages. Both publish a `PublishRequest`, which SendMessage fills with a
+// single message.
 //
-// Invariant: a submission is published at a single instant, after every check that could reject one of its
-// messages. The messages therefore get consecutive IDs, and a rejected submission has no effect.
+// Invariant: a request is published at a single instant, after every check that could reject one of its
+// messages. The messages therefore get consecutive IDs, and a rejected request has no effect.
 
 import type { CallContext } from 'nice-grpc-common';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
@@ -33,7 +33,7 @@ export interface PublishRequest extends BatchSendMessagesRequest {
  * Callback that is invoked when the messages of a request are published. It runs once, even if the request is retried
  * or the response is never delivered.
  */
-export type PublishListener = (submission: PublishRequest) => void;
+export type PublishListener = (request: PublishRequest) => void;
 
 /**
  * Publishes the messages of API requests. Requests with the same request ID publish their messages only once. A call to
@@ -74,13 +74,13 @@ export class MessageSender {
     return { origin, firstId: id === 0 ? 0 : id - request.texts.length + 1, lastId: id, resumeToken };
   }
 
-  /** Publishes a submission and returns the response for its last message. */
+  /** Publishes a request and returns the response for its last message. */
   private submit(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
     return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
   }
 
   /**
-   * Publishes a submission, unless it is a retry, and waits until `min_replicas` nodes have stored the last message.
+   * Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored the last message.
    * Nodes store the rumors of an origin in order, so these nodes also have the earlier messages.
    */
   private async sendReplicated(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
