@@ -72,10 +72,18 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   }
   if (listed && range !== undefined) return 'bad-status';
   const scope = listed ? LISTED_ORIGINS : (range ?? ALL_ORIGINS);
-  const read: Status = { kind: 'status', want: wants, scope, capabilities, route, challenge, response, fingerprints };
-  return name === undefined && !wantsName
-    ? read
-    : { ...read, ...(name !== undefined && { name }), ...(wantsName && { wantsName }) };
+  return {
+    kind: 'status',
+    want: wants,
+    scope,
+    capabilities,
+    route,
+    challenge,
+    response,
+    fingerprints,
+    name,
+    wantsName,
+  };
 }
 
 function readWant(reader: ProtobufReader): Want {
@@ -114,7 +122,7 @@ export function plainStatusSize({
     response !== undefined ||
     fingerprints !== undefined ||
     name !== undefined ||
-    wantsName === true ||
+    wantsName ||
     scope.kind === 'range'
   )
     return undefined;
@@ -141,7 +149,7 @@ export function writeStatus(message: Status, target: Uint8Array, offset: number)
     end = endLengthDelimitedField(target, body, writeFingerprints(message.fingerprints, target, body));
   }
   if (message.name !== undefined) end = writeTextField(target, end, NAME, message.name);
-  return message.wantsName === true ? writeUintField(target, end, WANTS_NAME, 1) : end;
+  return message.wantsName ? writeUintField(target, end, WANTS_NAME, 1) : end;
 }
 
 function writeWant(entry: Want, target: Uint8Array, offset: number): number {

@@ -100,12 +100,6 @@ export const ENGINES = [
     'Math.min(index + 1, all - 1)',
   ],
   [
-    'skipped-greetings-lose-their-arrival-time',
-    'emulated/simulator.ts',
-    'core.advanceTo(at).receive(',
-    'core.advanceTo(this.now).receive(',
-  ],
-  [
     'lost-own-rumor-hides-later-rumors',
     'inference/inferred-state.ts',
     'if (isOwn && this.isOverdue(now)) this.nextToReport',

@@ -198,7 +198,7 @@ export class Peers extends PeerTable {
     if (neighbor === undefined) return;
     neighbor.capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
     neighbor.dialect = status.route === undefined ? 'course' : 'reference';
-    if (status.wantsName === true) neighbor.set(NeighborFlag.wantsName, true);
+    if (status.wantsName) neighbor.set(NeighborFlag.wantsName, true);
     if (!neighbor.supports(Capability.routes)) neighbor.name = undefined;
     else if (status.name !== undefined && !this.isUnvalidated(from)) this.setName(neighbor, status.name);
   }
@@ -212,10 +212,9 @@ export class Peers extends PeerTable {
     if (neighbor === undefined || !neighbor.supports(Capability.routes)) return status;
     const wantsName = neighbor.name === undefined;
     if ((!wantsName && !neighbor.is(NeighborFlag.wantsName)) || this.isUnvalidated(to)) return status;
-    const named = { ...status, name: this.context.name, ...(wantsName && { wantsName }) };
-    if (this.context.outbox.sizeOf(named) > LIMITS.datagramBytes) return status;
+    if (this.context.outbox.sizeOf(status) > LIMITS.datagramBytes - MAX_NAME_FIELDS_BYTES) return status;
     neighbor.set(NeighborFlag.wantsName, false);
-    return named;
+    return { ...status, name: this.context.name, wantsName };
   }
 
   /**
@@ -442,6 +441,9 @@ export interface PeerInfo {
   readonly dialect: Dialect | undefined;
   readonly capabilities: number;
 }
+
+/** Upper bound on the bytes that a name and the request for the peer's name add to a Status. */
+const MAX_NAME_FIELDS_BYTES = LIMITS.nameBytes + 16;
 
 /** Time after a rumor during which Statuses are not counted as anti-entropy, because rumors trigger Statuses. */
 const RUMOR_ECHO_MS = 1_000;

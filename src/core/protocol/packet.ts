@@ -102,9 +102,9 @@ export interface Status {
    */
   readonly fingerprints: Fingerprints | undefined;
   /** The sender's name. Sent only to peers that announced `Capability.routes`, until they have learned the name. */
-  readonly name?: string;
+  readonly name: string | undefined;
   /** Whether the sender asks the receiver to include its name in its next Status. */
-  readonly wantsName?: boolean;
+  readonly wantsName: boolean;
 }
 
 /**
@@ -338,6 +338,8 @@ export function status(
     challenge: undefined,
     response: undefined,
     fingerprints: undefined,
+    name: undefined,
+    wantsName: false,
   };
 }
 
@@ -347,16 +349,7 @@ export function addressValidationStatus(
   response: number | undefined,
   capabilities: number,
 ): Status {
-  return {
-    kind: 'status',
-    want: [],
-    scope: LISTED_ORIGINS,
-    capabilities,
-    route: undefined,
-    challenge,
-    response,
-    fingerprints: undefined,
-  };
+  return { ...status([], LISTED_ORIGINS, capabilities), challenge, response };
 }
 
 /** Creates a Status that carries fingerprints of the sender's version vector instead of entries. */

@@ -25,6 +25,7 @@ import type { Links } from '../scenario/topology/links.js';
 import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js';
 import { findStrategy } from '../strategies/find-strategy.js';
 import type { StrategyModules } from '../strategies/load-strategy.js';
+import { canSkipGreetings, MIN_NODES_WITHOUT_GREETINGS } from './greetings.js';
 import { openEngine } from './open-engine.js';
 import { type FirstFailure, ScenarioRunner } from './scenario-runner.js';
 
@@ -92,12 +93,16 @@ export async function openNetwork(
     { isTree: strategies.has('tree'), areCourseStrategies },
     links,
   );
+  const skipsGreetings =
+    kind === 'emulated' &&
+    scenario.nodes.length >= MIN_NODES_WITHOUT_GREETINGS &&
+    canSkipGreetings(scenario, [...strategies.keys()]);
   let target: ConvergenceTarget | undefined;
   const engine = await openObserved(kind, observers, {
     ...options,
     onCreated: (created) => (target = new ConvergenceTarget(created)),
     seed,
-    settings: settings(scenario.settings),
+    settings: settings({ ...scenario.settings, ...(skipsGreetings && { startupStatusPeers: 0 }) }),
     nodes: scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)),
     programs: scenario.programs,
     links,

@@ -32,7 +32,6 @@ import type {
 import { deriveNodeRandom, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
-import { isPassive } from './greetings.js';
 import { MemoryDisk } from './memory-disk.js';
 import { NodeAddresses } from './node-addresses.js';
 import { createPeerList, EmulatedSignatures } from './node-options.js';
@@ -221,8 +220,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
     while (node.program?.advanceTo(this.now).start() === false) yield { unit: 'nodes', count: index };
-    const isAudited = this.invariants !== undefined || this.options.audit?.digest !== undefined;
-    node.greetings = !this.hasPrograms && !isAudited && isPassive(options) ? [] : undefined;
     this.flush(node);
     this.logDisks?.attach(index);
   }
@@ -419,7 +416,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
    */
   control(index: number): EmulatedNodeControl | undefined {
     if (this.externalNode(index) !== undefined) return undefined;
-    const node = this.activate(index);
+    const node = this.nodes.at(index);
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
     node.control = new EmulatedNodeControl(index, this.infoOf(index), node.counters, this);

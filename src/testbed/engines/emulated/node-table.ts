@@ -23,8 +23,6 @@ export function encodeDatagram(datagram: Datagram): Uint8Array {
 
 /** A datagram that has been sent but not yet delivered. */
 export interface DatagramInTransit {
-  /** Virtual time of the arrival, in milliseconds. */
-  readonly at: number;
   readonly to: number;
   readonly from: number;
   readonly datagram: Datagram;
@@ -91,8 +89,6 @@ export class EmulatedNodeSlot {
   reportedPosition = 0;
   /** Inputs that arrived while the node was not up, or undefined if there are none. */
   deferred: DeferredInputs | undefined;
-  /** Greetings that the node has not processed yet, or undefined if it must process each on arrival (greetings.ts). */
-  greetings: DatagramInTransit[] | undefined;
   /** The interface through which the API controls the node. Created on first use. */
   control: EmulatedNodeControl | undefined;
   counters: PacketCounters | undefined;

@@ -29,7 +29,6 @@ import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
 import { TimeQueue } from '../time-queue.js';
-import { isGreeting } from './greetings.js';
 import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
@@ -79,8 +78,6 @@ export abstract class Simulator implements Outbox {
   isInterrupted = false;
   /** Number and total size of the datagrams that nodes have sent so far. The size excludes IP and UDP headers. */
   readonly sent = { packets: 0, bytes: 0 };
-  /** Whether a node is receiving the greetings that it skipped. No observer wanted their events when they arrived. */
-  private isCatchingUp = false;
   /** Sum of the `COSTS` so far. */
   private extraWork = 0;
   readonly observers = new NetworkObservers();
@@ -124,7 +121,7 @@ export abstract class Simulator implements Outbox {
 
   /** Returns the protocol core of a built-in node. Callers must not modify the node. */
   node(index: number): Node {
-    return this.activate(index).core;
+    return this.nodes.at(index).core;
   }
 
   /** Returns a node's address. Repeated calls return the same object. */
@@ -190,36 +187,12 @@ export abstract class Simulator implements Outbox {
     const node = this.nodes.at(to);
     if (node.state === 'paused' && (node.deferred ??= new DeferredInputs()).datagrams.length < MAX_BUFFERED_DATAGRAMS)
       node.deferred.datagrams.push(arrival);
-    if (node.state !== 'up') return;
-    if (node.greetings === undefined || !this.canSkipStep(arrival, node))
-      return this.deliver(to, from, datagram, bytes, sent);
-    this.events++;
-    node.greetings.push(arrival);
-  }
-
-  /** Returns whether a datagram for an idle node is a greeting that needs no step of its own. See greetings.ts. */
-  private canSkipStep({ to, datagram, at }: DatagramInTransit, node: EmulatedNodeSlot): boolean {
-    const isTimerDue = node.wakeTime !== NO_WAKE_TIME && node.wakeTime < at + 1;
-    const isObserved = node.counters !== undefined || this.observers.wants('status') || this.observers.wants('in-sync');
-    return !isTimerDue && !isObserved && isGreeting(datagram) && this.links.unchanged(to) !== undefined;
-  }
-
-  /** Returns a node's slot for reading or running the node. The node first receives the greetings that it skipped. */
-  protected activate(index: number): EmulatedNodeSlot {
-    const node = this.nodes.at(index);
-    const { greetings, core } = node;
-    if (greetings === undefined) return node;
-    node.greetings = undefined;
-    this.isCatchingUp = true;
-    for (const { at, from, datagram, bytes } of greetings)
-      core.advanceTo(at).receive(datagram as Packet, this.peer(from), bytes);
-    this.isCatchingUp = false;
-    return node;
+    if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
   }
 
   /** Delivers a datagram to a node immediately. `sent` is the datagram before any corruption. */
   deliver(to: number, from: number, datagram: Datagram, bytes: number, sent = datagram): void {
-    const node = this.activate(to);
+    const node = this.nodes.at(to);
     const { core, program } = node;
     this.events++;
     this.extraWork += bytes * COSTS.deliveredByte;
@@ -246,7 +219,7 @@ export abstract class Simulator implements Outbox {
 
   /** Handles a queued wake-up, which may be stale. If the node's deadline has moved, the wake-up is rescheduled. */
   private wakeIfDue(index: number): void {
-    const node = this.activate(index);
+    const node = this.nodes.at(index);
     if (node.wakeTime !== this.now) return;
     node.wakeTime = NO_WAKE_TIME;
     if (node.state !== 'up') return;
@@ -262,7 +235,7 @@ export abstract class Simulator implements Outbox {
 
   /** Runs `action` as one step of a node. All inputs other than datagrams use this method. */
   protected runStep<T>(index: number, action: (core: Node, node: EmulatedNodeSlot) => T): T {
-    const node = this.activate(index);
+    const node = this.nodes.at(index);
     const { core } = node;
     const { vectorVersion } = core;
     this.current = index;
@@ -379,9 +352,7 @@ export abstract class Simulator implements Outbox {
     if (delay === DROP) return;
     const change = behavior.changeOf(from, to, now);
     const arriving = change === undefined ? datagram : change(encodeDatagram(datagram));
-    const at = roundToMicroseconds(now + delay);
-    this.queue.put(at, {
-      at,
+    this.queue.put(roundToMicroseconds(now + delay), {
       to,
       from,
       datagram: arriving,
@@ -397,7 +368,6 @@ export abstract class Simulator implements Outbox {
   }
 
   wants(kind: EventKind): boolean {
-    if (this.isCatchingUp) return false;
     if (this.digest !== undefined || kind === 'peer-discovered' || this.observers.wants(kind)) return true;
     return (
       (kind === 'client' && this.invariants !== undefined) || this.nodes.at(this.current).control?.wants(kind) === true
