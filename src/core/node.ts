@@ -26,7 +26,8 @@ import type { FileSharing } from './files/files.js';
 import { DurabilityGate } from './node/durability-gate.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
 import { UnicastServices } from './node/unicast-services.js';
-import { type PeerInfo, Peers } from './peers/peers.js';
+import type { Neighbor } from './peers/neighbor.js';
+import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from './protocol/events.js';
@@ -411,10 +412,10 @@ export class Node {
   }
 
   /** Called when a peer is removed explicitly or evicted from the full peer table. */
-  onPeerRemoved(peer: Peer): void {
-    this.dissemination?.delivery.removePeer(peer);
-    this.dissemination?.onPeerRemoved?.(peer);
+  onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
+    if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
     this.replicaTracker?.removePeer(peer);
+    this.dissemination?.onPeerRemoved?.(peer, neighbor);
   }
 
   /** Forgets an origin and frees its slot. Messages that are already in the log stay there. */
@@ -633,7 +634,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   constructor(
     options: NodeOptions,
     { capabilities = 0, takesAnyOrder = false }: DisseminationFactory,
-    listener: { onPeerRemoved(peer: Peer): void },
+    listener: RemovalListener,
   ) {
     this.name = options.name;
     this.now = options.now;

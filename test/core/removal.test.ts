@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import { ALL_ORIGINS, Capability, rumor, status, treeStatus } from '../../src/core/protocol/packet.js';
+import { strategyFactoryFromFunction } from '../../src/core/dissemination/custom-strategy.js';
+import { ALL_ORIGINS, Capability, rumor, status, treeStatus, want } from '../../src/core/protocol/packet.js';
 import { NodeHarness, peer, rumorsOf } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -24,6 +25,13 @@ describe('removing an origin', () => {
     node.receive(a, rumor('Cy', 1, 'z'));
     expect(node.node.vector().map(({ identifier }) => identifier)).toEqual(['Bob', 'Cy']);
     expect(node.log).toEqual(['Ann 1 x', 'Bob 1 y', 'Cy 1 z']);
+  });
+
+  test('a node discards the buffered rumors of a removed origin', () => {
+    const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 3, 'stale'));
+    node.run((core) => core.removeOrigin('Ann'));
+    node.receive(a, rumor('Ann', 1, 'y'), rumor('Ann', 2, 'z'));
+    expect(node.node.nextId('Ann')).toBe(3);
   });
 
   test('rumors in flight of a removed origin do not occupy the send window', () => {
@@ -48,6 +56,26 @@ describe('removing a peer', () => {
     node.run((core) => core.removePeer(b));
     expect(node.run((core) => core.addPeer(b))).toMatchObject({ capabilities: 0, heardAt: undefined });
     expect(rumorsOf(node.receive(b, TREE_SUPPORT).clear().publish('y'))).toContain('Me 2 to 2');
+  });
+
+  test('a tree node does not wait for a removed peer to deliver a missing rumor', () => {
+    const ahead = { ...TREE_SUPPORT, want: [want('Ann', 2)] };
+    const node = treeNode().receive(b, ahead).receive(a, ahead);
+    node.run((core) => core.removePeer(b));
+    const requests = node.clear().wait(500).takePackets('tree');
+    expect(requests.map(({ to }) => to)).toEqual([a]);
+  });
+
+  test('the amplification limit applies to a peer that a strategy reconnects in onPeerRemoved', () => {
+    const strategy = strategyFactoryFromFunction((context) => ({
+      onPeerRemoved: (removed) => void context.connect(context.addressOf(removed)),
+      onRumor(published) {
+        for (const to of context.peers) context.send(published, to);
+      },
+    }));
+    const node = new NodeHarness({ strategy, peers: [a, b], settings: { amplificationLimit: 3 } });
+    node.run((core) => core.removePeer(a));
+    expect(rumorsOf(node.publish('x'.repeat(500)))).toEqual(['Me 1 to 2']);
   });
 
   test('a node sends nothing more to a removed peer', () => {

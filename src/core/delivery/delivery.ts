@@ -144,13 +144,14 @@ export class Delivery {
     this.sender.prune();
   }
 
-  removePeer(peer: Peer): void {
-    const session = this.parts.peers.find(peer)?.session;
+  /** Discards the outstanding rumors and acknowledgments of a removed neighbor. */
+  removeNeighbor({ session }: Neighbor): void {
     if (session === undefined) return;
     session.unacknowledged = [];
     this.sender.close(session);
   }
 
+  /** Discards the rumors in flight and all other state of an origin, so that its slot can be reused. */
   removeOrigin(origin: Origin): void {
     for (const session of this.sender.sessions) session.removeOrigin(origin);
   }
@@ -270,8 +271,8 @@ export class Delivery {
   }
 
   /**
-   * Sends queued rumors. A peer that supports bundles is first told this node's capabilities, once, so that it can batch
-   * its acknowledgments. Unvalidated peers are not told, because very few bytes may be sent to them. Those bytes are
+   * Sends queued rumors. A peer that supports bundles first receives this node's capabilities, once, so that it can
+   * batch its acknowledgments. Unvalidated peers do not, because very few bytes may be sent to them. Those bytes are
    * better spent on a rumor, whose acknowledgment validates the peer's address.
    */
   private sendMissing(neighbor: Neighbor, session: Session): void {

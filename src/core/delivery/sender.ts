@@ -340,8 +340,8 @@ export class Sender implements Timer {
   }
 
   /**
-   * Arms the timer for a lower bound of the session's next deadline. The exact deadline requires a scan of the rumors in
-   * flight, which `fire` performs.
+   * Arms the timer for a lower bound of the session's next deadline. The exact deadline requires a scan of the rumors
+   * in flight, which `fire` performs.
    */
   private schedule(session: Session): void {
     const { now, timers } = this.parts.context;

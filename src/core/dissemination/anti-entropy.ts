@@ -1,10 +1,11 @@
 // Push-pull anti-entropy, as in section 1.3 of Demers et al. 1987, "Epidemic algorithms for replicated database
 // maintenance". See section A of docs/reference/protocol.md.
 //
-// Once per period, a node sends its version vector to a random peer. The peer resolves the differences in
-// `Delivery.onStatus`: it pushes the rumors that the node is missing, and pulls the rumors that it is missing itself by
-// replying with its own vector. Every rumor therefore reaches every connected node eventually, whatever gaps the
-// dissemination strategy has left. A large version vector is compared by fingerprints instead (reconciliation.ts).
+// Once per period, a node sends a Status to a random peer. The Status contains the node's version vector, which lists
+// the next ID that the node expects from each origin. The peer resolves the differences in `Delivery.onStatus`: it
+// pushes the rumors that the node is missing, and pulls the rumors that it is missing itself by replying with its own
+// vector. Every rumor therefore reaches every connected node eventually, whatever gaps the dissemination strategy has
+// left. A large version vector is compared by fingerprints instead (reconciliation.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
 import { fullStatusFor } from '../delivery/statuses.js';
@@ -15,12 +16,7 @@ import type { Timer } from '../protocol/timers.js';
 import type { Dissemination } from './dissemination.js';
 import type { Reconciliation } from './reconciliation.js';
 
-/**
- * The periodic timer that sends this node's version vector to a random peer.
- *
- * The timer uses the node's random number generator instead of a fork. Every node runs anti-entropy, so an additional
- * generator would use significant memory in a network of a million nodes.
- */
+/** The periodic timer that sends this node's version vector to a random peer. */
 export class AntiEntropy implements Timer {
   /**
    * The peer that was chosen in the previous anti-entropy period. The next period skips this peer, so a node with two
@@ -33,6 +29,7 @@ export class AntiEntropy implements Timer {
     private readonly node: AntiEntropyHost,
   ) {
     const { context, settings } = parts;
+    // The random phase and the jitter in `fire` keep nodes that start together from sending at the same time.
     const first = Math.ceil(context.random.fraction() * settings.antiEntropy);
     if (settings.antiEntropy > 0) context.timers.arm(this, context.now + first);
   }
@@ -42,13 +39,15 @@ export class AntiEntropy implements Timer {
     const wait = antiEntropy * (1 + antiEntropyJitter * (2 * this.parts.context.random.fraction() - 1));
     this.parts.context.timers.arm(this, now + Math.ceil(wait));
     const { dissemination } = this.node;
+    // This is the only periodic timer that most nodes have, so it also discards idle state.
     dissemination?.prune?.();
     dissemination?.delivery.prune();
     // A peer that has stopped responding gets an additional Status, so that it catches up quickly when it returns.
     const silentPeer = dissemination?.delivery.findSilentPeer();
-    const isDone =
+    // Skip the exchange if the strategy has already sent the vector in this period, unless lost messages need repair.
+    const canSkip =
       this.parts.rumors.losses === undefined && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
-    if (isDone) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
+    if (canSkip) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
     const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;
     if (silentPeer !== undefined && silentPeer !== peer) this.sendVector(silentPeer);
     if (peer === undefined || !this.parts.peers.has(peer)) return;
@@ -60,8 +59,8 @@ export class AntiEntropy implements Timer {
    * Sends the version vector to a peer. If the vector is large and the peer supports fingerprints, sends only the
    * fingerprint.
    *
-   * If messages have been lost from the log, this method also requests them from the peer. If the peer does not support
-   * bundles, that request already contains the full version vector, so no second Status is sent.
+   * If messages have been lost from the log, this method also requests them from the peer. A peer without
+   * `Capability.bundles` cannot read partial vectors, so it receives one full vector that also serves as the request.
    */
   sendVector(peer: Peer): void {
     const { context, peers, vector, rumors } = this.parts;

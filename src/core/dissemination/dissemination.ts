@@ -3,6 +3,7 @@
 
 import type { Delivery } from '../delivery/delivery.js';
 import type { DeliveryListener } from '../delivery/sender.js';
+import type { Neighbor } from '../peers/neighbor.js';
 import type { Peer } from '../protocol/context.js';
 import type { Rumor, Status, StrategyMessage, TreeStatus } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
@@ -39,8 +40,8 @@ export interface Dissemination extends DeliveryListener {
    * strategy.
    */
   onStrategyMessage?(message: StrategyMessage, from: Peer): boolean;
-  /** Called when a peer is removed. The strategy must discard all state for that peer. */
-  onPeerRemoved?(peer: Peer): void;
+  /** Called after a peer has been removed, with its discarded record. The strategy must discard the peer's state. */
+  onPeerRemoved?(peer: Peer, neighbor: Neighbor | undefined): void;
   /** Called before an origin is removed. The strategy must discard all state that it stores under the origin's slot. */
   onOriginRemoved?(origin: Origin): void;
   /** Called at the end of an event-loop iteration. */

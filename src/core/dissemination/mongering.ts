@@ -2,14 +2,15 @@
 // et al. 1987, "Epidemic algorithms for replicated database maintenance". See "Gossip" in docs/reference/protocol.md.
 //
 // In the paper's terms, a node becomes infective when it learns a rumor, and sends the rumor to a random peer. When the
-// peer acknowledges the rumor or the acknowledgment times out, the node flips a coin. On heads, the node sends the rumor
-// to another peer. On tails, the node is removed and stops mongering the rumor. The variant is blind because the coin
-// does not depend on whether the peer already had the rumor.
+// peer acknowledges the rumor with a Status (its version vector) or the acknowledgment times out, the node flips a
+// coin. On heads, the node sends the rumor to another peer. On tails, the node stops mongering the rumor, which the
+// paper calls the "removed" state. The variant is blind because the coin does not depend on whether the peer already
+// had the rumor. The `coin` setting is the probability of heads, which is 1 - 1/k in the paper.
 //
 // Mongering leaves some nodes without the rumor (the residue), which anti-entropy.ts repairs. `Delivery` takes care of
 // acknowledgments, flow control and retransmission.
 //
-// Invariant: `flipCoin` is called once for each rumor in flight, when a Status acknowledges the rumor or the
+// Invariant: `flipCoin` is called at most once for each rumor in flight, when a Status acknowledges the rumor or the
 // acknowledgment times out.
 
 import type { NodeComponents } from '../delivery/components.js';
@@ -63,6 +64,7 @@ export class Mongering implements Dissemination {
     this.delivery.acknowledge(rumor, from, false);
   }
 
+  /** Flips a coin for each rumor that the Status acknowledges. `Delivery` also repairs the gaps that it reveals. */
   onStatus(status: Status, from: Peer): void {
     for (const rumor of this.delivery.onStatus(status, from)) this.flipCoin(rumor, from);
   }
@@ -89,8 +91,8 @@ export class Mongering implements Dissemination {
   }
 
   /**
-   * Decides whether to keep mongering a rumor after an exchange with the peer `after`. On heads, the rumor is offered to
-   * another random peer. On tails, or if the rumor cannot be sent, mongering stops.
+   * Decides whether to keep mongering a rumor after an exchange with the peer `after`. On heads, the rumor is offered
+   * to another random peer. On tails, or if the rumor cannot be sent, mongering stops.
    */
   flipCoin(rumor: Rumor, after: Peer, isAlwaysHeads = false): void {
     const { random, outbox } = this.parts.context;

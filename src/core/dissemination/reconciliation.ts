@@ -1,5 +1,5 @@
-// Range-based set reconciliation of large version vectors (Meyer 2022, "Range-based set reconciliation"). See X18 to X20
-// in docs/reference/protocol.md. `Reconciliation` implements the exchange, and `VectorFingerprinter` computes its
+// Range-based set reconciliation of large version vectors (Meyer 2022, "Range-based set reconciliation"). See X18 to
+// X20 in docs/reference/protocol.md. `Reconciliation` implements the exchange, and `VectorFingerprinter` computes its
 // fingerprints.
 
 import type { NodeComponents } from '../delivery/components.js';

@@ -15,14 +15,24 @@
 //
 // There are three additions. Neighbors that have stated no preference receive rumors at random, so that an origin's
 // first rumor is not flooded. On lossy links, a node subscribes to extra parents. Peers that do not support trees are
-// served by rumor mongering. The directory tree/ contains the timers and estimates, which do not affect correctness.
+// served by rumor mongering.
+//
+// This file makes the protocol's decisions. It relies on these helpers:
+//
+//   `Branch`          the parents in one origin's tree; a faster neighbor becomes the parent after a successful trial
+//   `TreeLink`        one neighbor's subscriptions and its batch of unsent entries
+//   `Announcements`   sends each batch after a delay, or at the end of the event-loop iteration if an entry is urgent
+//   `MissingRumors`   the paper's timer, which calls `graft` if an announced rumor does not arrive in time
+//   `FirstRumors`     the random choice of neighbors for an origin's first rumors
+//   `LossEstimate`    the number of extra parents
+//   `Delivery`        flow control, retransmission and the repair of gaps
 //
 // Invariant: a node has either subscribed to a parent or requests the rumors that it is missing. A tree can be
 // suboptimal, but it does not stay disconnected for long.
 
 import type { NodeComponents } from '../delivery/components.js';
 import { Delivery, type StatusPolicy } from '../delivery/delivery.js';
-import { TreeLink } from '../peers/neighbor.js';
+import { type Neighbor, TreeLink } from '../peers/neighbor.js';
 import type { Peer } from '../protocol/context.js';
 import {
   Capability,
@@ -47,7 +57,7 @@ import { MissingRumors, type RumorHolder } from './tree/missing-rumors.js';
 /** The tree dissemination strategy at one node. */
 export class Tree implements Dissemination, StatusPolicy {
   readonly delivery: Delivery;
-  /** This node's parents in each origin's tree, indexed by `Origin.slot`. */
+  /** This node's parents in each origin's tree, indexed by `Origin.slot`. Starts with one slot (see `append`). */
   private readonly branches: (Branch | undefined)[] = [undefined];
   private readonly announcements: Announcements;
   /** Created when a rumor is first found to be missing. */
@@ -96,6 +106,7 @@ export class Tree implements Dissemination, StatusPolicy {
     (this.arrived ??= []).push({ rumor, from });
   }
 
+  /** Handles a duplicate or out-of-order rumor. In Plumtree, a duplicate triggers a PRUNE (see `acknowledge`). */
   onKnown(rumor: Rumor, from: Peer): void {
     const { now, name } = this.parts.context;
     const origin = this.parts.rumors.find(rumor.origin);
@@ -216,6 +227,10 @@ export class Tree implements Dissemination, StatusPolicy {
     for (const rumor of this.delivery.onStatus(statusOf(relevant), from, policy)) this.continueMongering(rumor, from);
   }
 
+  /**
+   * Handles one entry in all of its roles: as an IHAVE for the rumors that this node is missing, as a GRAFT or PRUNE
+   * for the origin, and as evidence that the neighbor could be a faster parent.
+   */
   private onEntry(entry: TreeEntry, origin: Origin | undefined, link: TreeLink): void {
     const { context } = this.parts;
     const { nextId } = entry;
@@ -310,6 +325,7 @@ export class Tree implements Dissemination, StatusPolicy {
     this.continueMongering(rumor, peer);
   }
 
+  /** Flips the coin of rumor mongering after an acknowledgment or timeout, unless the rumor was sent along a tree. */
   private continueMongering(rumor: Rumor, peer: Peer): void {
     if (this.hasUnknownPeers || !this.supportsTrees(peer)) this.mongering.flipCoin(rumor, peer);
   }
@@ -332,6 +348,8 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** Delays the request for rumors that this node is missing, because they may still be in transit (X17). */
   onAhead(ahead: readonly Want[], peer: Peer): boolean {
+    // Create the link, so that `onPeerRemoved` also removes the peer from `missingRumors`.
+    if (this.linkTo(peer) === undefined) return false;
     const { now } = this.parts.context;
     for (const { identifier, nextId } of ahead)
       this.missing.add(identifier, { peer, nextId: nextId + 1, at: now }, MAX_TRANSIT_TIME_MS);
@@ -340,9 +358,10 @@ export class Tree implements Dissemination, StatusPolicy {
 
   // State.
 
-  onPeerRemoved(peer: Peer): void {
-    const link = this.parts.peers.find(peer)?.tree;
-    // Return quickly for other peers, because spoofed addresses can cause a removal with every datagram.
+  onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
+    const link = neighbor?.tree;
+    // Only peers with a link appear in the tree state. Skip the scans for other peers, because spoofed addresses can
+    // cause a removal with every datagram.
     if (link === undefined) return;
     link.batch = undefined;
     this.subscriptionCount -= link.subscriptions.length - 1;

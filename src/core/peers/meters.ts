@@ -85,6 +85,11 @@ export class RttEstimator {
     this.isStuck = true;
   }
 
+  /** Cancels the measurement if it times a rumor of this origin, because no acknowledgment will complete it. */
+  removeOrigin(origin: Origin): void {
+    if (this.timedOrigin === origin) this.timedOrigin = undefined;
+  }
+
   onSent(origin: Origin, id: number, now: number, isFirst: boolean, maxBackoff: number): void {
     if (!isFirst) this.increaseBackoff(now, maxBackoff);
     else if (this.timedOrigin === undefined && !this.isStuck) {

@@ -66,7 +66,7 @@ export class Neighbor {
 export class TreeLink {
   /**
    * For each origin slot, whether the neighbor wants this node to push the origin's rumors to it. Undefined if the
-   * neighbor has stated no preference.
+   * neighbor has stated no preference. The array starts with one slot (see `append` in collections.ts).
    */
   subscriptions: (boolean | undefined)[] = [undefined];
   /**

@@ -398,10 +398,12 @@ export class Peers extends PeerTable {
   }
 
   private onPeerRemoved(peer: Peer): void {
-    this.listener.onPeerRemoved(peer);
+    const neighbor = this.find(peer);
     this.removeRecord(peer);
     this.limiter?.delete(peer);
     this.moves?.delete(peer);
+    // The listener runs last, because a custom strategy may connect to the same peer again.
+    this.listener.onPeerRemoved(peer, neighbor);
     if (this.context.outbox.wants('peer-removed')) this.context.outbox.emit({ kind: 'peer-removed', peer });
   }
 
@@ -423,9 +425,9 @@ export class Peers extends PeerTable {
 }
 
 /** A component that stores per-peer state and must discard it when a peer is removed. */
-interface RemovalListener {
-  /** Called after a peer has left the list. The peer's record is still available during this call. */
-  onPeerRemoved(peer: Peer): void;
+export interface RemovalListener {
+  /** Called after a peer has been removed. `neighbor` is the peer's discarded record, if it had one. */
+  onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void;
 }
 
 /** A snapshot of the state of one peer. */

@@ -68,7 +68,10 @@ export class Session {
 
   // Sending rumors.
 
-  /** For each origin slot, the first ID that the peer may be missing. Undefined for origins that are not tracked. */
+  /**
+   * For each origin slot, the first ID that the peer may be missing. Undefined for origins that are not tracked. The
+   * array starts with one slot (see `append`).
+   */
   nextIds: (number | undefined)[] = [undefined];
   /** For each origin slot, the last time at which the peer got most of that origin's rumors from other nodes. */
   servedByOthersAt: (number | undefined)[] = [];
@@ -214,12 +217,13 @@ export class Session {
     if (transfer?.isQueued) this.queue.splice(this.queue.indexOf(transfer), 1);
     this.inFlightCount -= transfer?.inFlight.length ?? 0;
     this.transfers.delete(origin);
+    this.rtt.removeOrigin(origin);
     // Deleting instead of assigning keeps a sparse array small.
     Reflect.deleteProperty(this.nextIds, origin.slot);
     Reflect.deleteProperty(this.servedByOthersAt, origin.slot);
   }
 
-  /** Forgets the origins that have nothing outstanding, if the session tracks many origins. */
+  /** Forgets the origins with nothing outstanding if the arrays have grown beyond `MAX_RETAINED_ORIGINS` slots. */
   prune(): void {
     const { nextIds } = this;
     if (nextIds.length <= MAX_RETAINED_ORIGINS) return;

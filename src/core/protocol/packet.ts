@@ -1,8 +1,7 @@
 // The packets that nodes exchange, as plain values. src/wire converts these values to and from bytes.
 //
 // Packets are immutable, because one object may be sent to many peers and, in an emulated network, shared by many
-// nodes. Create packets with the factory functions in this file, so that all packets of a kind have the same V8 object
-// shape.
+// nodes. Create packets with the factory functions in this file.
 
 import { LIMITS } from './limits.js';
 

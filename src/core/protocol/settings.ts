@@ -472,8 +472,6 @@ export const DEFAULT_SETTINGS: Settings = settings({});
  * @throws PeersterError with code INVALID_SETTING if a name is unknown or a value is out of range.
  */
 export function settings(changes: Partial<Record<string, number>>): Settings {
-  // Create the object in one step. V8 turns an object that receives this many keys one at a time into a hash table,
-  // which is slower, and nodes read settings for every datagram.
   const all: Record<string, number> = Object.fromEntries(
     SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name].default]),
   );

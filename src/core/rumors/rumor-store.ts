@@ -217,6 +217,7 @@ export class RumorStore {
     this.sortedCache = this.sortedCache?.filter((each) => each !== origin);
     this.byName?.delete(origin.name);
     (this.freeSlots ??= []).push(origin.slot);
+    this.reorderBuffer?.removeOrigin(origin.name);
     this.earlyBytes -= origin.earlyBytes;
     this.version++;
     if (introducedBy === undefined) return;
@@ -517,6 +518,10 @@ export class ReorderBuffer {
   take(origin: string, id: number, now: number): BufferedRumor | undefined {
     const buffered = this.remove(keyOf(origin, id));
     return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered : undefined;
+  }
+
+  removeOrigin(origin: string): void {
+    for (const [key, { rumor }] of this.rumors) if (rumor.origin === origin) this.remove(key);
   }
 
   private remove(key: string): BufferedRumor | undefined {

@@ -58,7 +58,7 @@ export class Announcements implements Timer {
     if (link.batch !== undefined && now - link.sentAt >= MIN_PIGGYBACK_INTERVAL_MS) this.sendBy(link, now);
   }
 
-  /** Removes a queued entry because the neighbor is already up to date, unless the neighbor is waiting for the entry. */
+  /** Removes a queued entry because the neighbor is up to date, unless the neighbor is waiting for the entry. */
   cancel({ batch }: TreeLink, origin: string): void {
     if (batch?.get(origin) === false) batch.delete(origin);
   }
