@@ -40,17 +40,19 @@ interface Batch {
  * Publishes the non-empty lines of standard input in order. Prints a summary, or with --json the response to each
  * batch.
  *
- * @throws ErrorWithHint that reports how many lines were published before the failure.
+ * @throws ErrorWithHint that reports how many lines were published, if the failure occurs after connecting.
  */
 export async function sendLines(flags: NodeClientFlags & { readonly minReplicas?: number }, io: Io): Promise<void> {
   let [published, lastLine] = [0, 0];
   let last: BatchSendMessagesResponse | undefined;
   /** The batch whose call failed with an unknown outcome. */
   let unconfirmed: Batch | undefined;
+  let isConnected = false;
   try {
     await withNodeConnection(flags, async (node) => {
       // Report a wrong address now, because the first line may not arrive for a long time.
       await node.info();
+      isConnected = true;
       for await (const batch of readBatches(openStandardInput(io, 'one message per line'))) {
         last = await node.sendBatch(batch.texts, { minReplicas: flags.minReplicas }).catch((error: unknown) => {
           if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;
@@ -62,6 +64,7 @@ export async function sendLines(flags: NodeClientFlags & { readonly minReplicas?
       }
     });
   } catch (error) {
+    if (!isConnected) throw error;
     const rest =
       unconfirmed === undefined
         ? `To continue, send the input from line ${lastLine + 1}.`
@@ -93,7 +96,7 @@ async function* readBatches(input: AsyncIterable<Uint8Array>): AsyncGenerator<Ba
         if (batch.texts.length > 0) yield batch;
         [batch, batchBytes] = [{ texts: [], lastLine: 0 }, 0];
       }
-      if (isTooLong) throw new Error(`line ${number} is too long (limit: ${LIMITS.messageBytes} bytes)`);
+      if (isTooLong) throw new Error(`line ${number} is too long (limit: ${LIMITS.messageBytes} bytes); shorten or split it`);
       batch.texts.push(line);
       batch.lastLine = number;
       batchBytes += bytes;

@@ -98,7 +98,8 @@ export class ProgressLine {
       this.loggedAt = this.shownAt;
       return this.io.err(`${text}\n`);
     }
-    const line = `\r\u001B[K${text}`;
+    // A line that wraps cannot be overwritten, because a carriage return goes back only to the start of its last row.
+    const line = `\r\u001B[K${text.slice(0, (process.stderr.columns || 80) - 1)}`;
     if (this.io.progress === undefined) this.io.err(line);
     else this.io.progress(line);
   }

@@ -1,6 +1,7 @@
 // The part of `peerster network run` that can execute in a worker process: the runs themselves, and the collection of
 // the data that the output files need from a live network.
 import { join } from 'node:path';
+import { formatCount } from '../../../core/format.js';
 import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
 import type { ShiVizLog } from '../../../testbed/recording/capture/shiviz-log.js';
 import type { CustomMetricSample } from '../../../testbed/recording/custom-metrics.js';
@@ -53,7 +54,7 @@ export async function executeRuns(
   const { compare, sameSeed } = flags;
   const subject = compare === undefined ? scenario.name : `${scenario.name} (${title})`;
   const show = (offset: number, describe: () => string): void =>
-    onProgress(() => `${subject}, run ${first + offset + 1} of ${flags.runs}: ${describe()}`);
+    onProgress(() => `${subject}${flags.runs === 1 ? '' : `, run ${first + offset + 1} of ${flags.runs}`}: ${describe()}`);
   const capturesOf = await loadCaptures(request);
   const titleOf = (number: number): string => {
     const run = sameSeed ? `seed ${flags.seed}, run ${number + 1}` : `seed ${flags.seed + number}`;
@@ -93,7 +94,7 @@ export async function executeRuns(
 }
 
 function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string {
-  return `running, ${formatRounded(ms)} ms elapsed (limit: ${formatRounded(limit)} ms), ${formatRounded(rumors)} rumors, ${formatRounded(deliveries)} deliveries`;
+  return `${formatCount(rumors, 'rumor')}, ${formatCount(deliveries, 'delivery', 'deliveries')} at ${formatRounded(ms)} ms (limit: ${formatRounded(limit)} ms)`;
 }
 
 /** Returns a function that creates the packet captures of a run, given the zero-based run number. */
