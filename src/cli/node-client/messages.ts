@@ -1,7 +1,7 @@
 // The commands for a node's messages (`peerster messages`, `send` and `watch`) and for its peers and routing table
 // (`peerster peers` and `routes`).
 import { randomUUID } from 'node:crypto';
-import { Argument, Option } from 'commander';
+import { Argument, type Command, Option } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
@@ -158,6 +158,10 @@ export const sendCommand = commanderCommand((io) =>
       'wait up to 10 s until this many nodes, including this one, have stored the message',
       integerParser(1, 1_000),
     )
+    .on('option:lines', function (this: Command) {
+      // Let the action report a missing "-", because its error shows the correct command.
+      this.registeredArguments[0]?.argOptional();
+    })
     .action((words: string[], flags: SendFlags) => {
       if (!flags.lines) return sendMessage(requireSingleArgument(words), flags, io);
       if (words.join(' ') !== '-') throw new UsageError('--lines reads standard input; use: peerster send --lines -');

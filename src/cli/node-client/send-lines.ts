@@ -96,7 +96,8 @@ async function* readBatches(input: AsyncIterable<Uint8Array>): AsyncGenerator<Ba
         if (batch.texts.length > 0) yield batch;
         [batch, batchBytes] = [{ texts: [], lastLine: 0 }, 0];
       }
-      if (isTooLong) throw new Error(`line ${number} is too long (limit: ${LIMITS.messageBytes} bytes); shorten or split it`);
+      if (isTooLong)
+        throw new Error(`line ${number} is too long (limit: ${LIMITS.messageBytes} bytes); shorten or split it`);
       batch.texts.push(line);
       batch.lastLine = number;
       batchBytes += bytes;

@@ -54,7 +54,9 @@ export async function executeRuns(
   const { compare, sameSeed } = flags;
   const subject = compare === undefined ? scenario.name : `${scenario.name} (${title})`;
   const show = (offset: number, describe: () => string): void =>
-    onProgress(() => `${subject}${flags.runs === 1 ? '' : `, run ${first + offset + 1} of ${flags.runs}`}: ${describe()}`);
+    onProgress(
+      () => `${subject}${flags.runs === 1 ? '' : `, run ${first + offset + 1} of ${flags.runs}`}: ${describe()}`,
+    );
   const capturesOf = await loadCaptures(request);
   const titleOf = (number: number): string => {
     const run = sameSeed ? `seed ${flags.seed}, run ${number + 1}` : `seed ${flags.seed + number}`;
