@@ -236,7 +236,7 @@ export class Delivery {
   private enqueueGaps(session: Session, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     const { listed, behind, unlistedFrom } = comparison;
     const { peers, context } = this.parts;
-    const isRestricted = this.sender.sessions.length > MAX_UNRESTRICTED_SESSIONS || peers.isUnvalidated(session.peer);
+    const isRestricted = this.sender.sessionCount > MAX_UNRESTRICTED_SESSIONS || peers.isUnvalidated(session.peer);
     const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
     const enqueue = ({ origin, from }: Gap): void => {
       if (policy?.isServed(origin, session.peer)) return;

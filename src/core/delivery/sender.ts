@@ -11,6 +11,7 @@
 //
 // Sessions are short-lived. Without load, a session is closed as soon as nothing is outstanding.
 
+import { append } from '../collections.js';
 import { LoadMeter, Pacer } from '../peers/meters.js';
 import { Session, type Transfer } from '../peers/session.js';
 import { Capability, type Rumor } from '../protocol/packet.js';
@@ -38,8 +39,10 @@ export interface DeliveryListener {
  * known to have already.
  */
 export class Sender implements Timer {
-  /** The open sessions. The array is replaced on each change, so that it can be iterated while sessions close. */
-  sessions: readonly Session[] = NO_SESSIONS;
+  /** Number of open sessions. */
+  sessionCount = 0;
+  /** The sessions in the order of opening. Closed sessions are removed in bulk, because a hub has thousands. */
+  private opened: Session[] = NO_SESSIONS;
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount = 0;
   readonly load = new LoadMeter();
@@ -58,11 +61,20 @@ export class Sender implements Timer {
 
   // Opening and closing sessions.
 
+  /** A snapshot of the open sessions, which can be iterated while sessions open and close. */
+  get sessions(): readonly Session[] {
+    return this.sessionCount === 0 ? NO_SESSIONS : this.opened.filter(isOpen);
+  }
+
   /** Returns the session with a peer, opening it if necessary. Returns undefined if the peer has been removed. */
   open(peer: Peer): Session | undefined {
     const neighbor = this.parts.peers.open(peer);
     if (neighbor === undefined) return undefined;
-    if (neighbor.session === undefined) this.sessions = this.sessions.concat((neighbor.session = new Session(peer)));
+    if (neighbor.session === undefined) {
+      neighbor.session = new Session(peer);
+      this.opened = append(this.opened, neighbor.session);
+      this.sessionCount++;
+    }
     neighbor.session.usedAt = this.parts.context.now;
     return neighbor.session;
   }
@@ -92,12 +104,14 @@ export class Sender implements Timer {
   }
 
   close(session: Session): void {
+    if (session.isClosed) return;
     const neighbor = this.parts.peers.find(session.peer);
     if (neighbor?.session === session) neighbor.session = undefined;
-    this.sessions = this.sessions.filter((each) => each !== session);
-    if (this.sessions.length > 0) return;
-    this.sessions = NO_SESSIONS;
-    this.parts.context.timers.disarm(this);
+    session.isClosed = true;
+    if (--this.sessionCount === 0) {
+      this.opened = NO_SESSIONS;
+      this.parts.context.timers.disarm(this);
+    } else if (this.sessionCount * 2 <= this.opened.length) this.opened = this.opened.filter(isOpen);
   }
 
   // Sending rumors.
@@ -430,7 +444,12 @@ export class Sender implements Timer {
   }
 }
 
-const NO_SESSIONS: readonly Session[] = [];
+function isOpen(session: Session): boolean {
+  return !session.isClosed;
+}
+
+/** Shared empty array, which `append` never modifies. */
+const NO_SESSIONS: Session[] = [];
 
 /**
  * Fraction of a peer's progress that this node's rumors must account for. Below this fraction, the peer counts as being

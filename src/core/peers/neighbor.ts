@@ -11,18 +11,16 @@ import type { Session } from './session.js';
 
 /** The yes-or-no properties of a `Neighbor`. They share one number, because a simulation has millions of neighbors. */
 export const NeighborFlag = {
-  /** The peer was not configured, so it may be evicted. */
-  discovered: 1,
   /** The peer's version vector has never been compared with this node's. */
-  new: 2,
+  new: 1,
   /** The peer has come back after a long silence, and its version vector has not been compared since. */
-  returned: 4,
+  returned: 2,
   /** This node has announced its capabilities to the peer. */
-  greeted: 8,
+  greeted: 4,
   /** The peer's last packet was a rumor, a Status or a tree packet. */
-  gossiping: 16,
+  gossiping: 8,
   /** The peer is waiting for this node's name. */
-  wantsName: 32,
+  wantsName: 16,
 } as const;
 
 /** What a node knows about one neighbor. Times are monotonic milliseconds. */

@@ -27,6 +27,8 @@ export class Peers extends PeerTable {
   private random: Random | undefined;
   /** Tracks the unvalidated peers. Created when the first peer needs validation. */
   private limiter: AmplificationLimiter | undefined;
+  /** The records of the discovered peers, so that eviction does not scan a hub's configured peers. */
+  private discovered: Set<Neighbor> | undefined;
   /** Cached value of `validated`, or undefined if it must be recomputed. */
   private validatedPeers: PeerList | undefined;
   /** Time until which a Status may be a reaction to a recent rumor, in whole milliseconds. */
@@ -53,7 +55,7 @@ export class Peers extends PeerTable {
     for (const peer of discovered) {
       if (this.has(peer) || this.isSelf(peer)) continue;
       this.insert(this.list.length, peer);
-      this.addRecord(peer).set(NeighborFlag.discovered, true);
+      (this.discovered ??= new Set()).add(this.addRecord(peer));
     }
   }
 
@@ -281,7 +283,7 @@ export class Peers extends PeerTable {
       this.markValidated(peer);
       if (at >= 0) this.removeAt(at);
       this.insert(this.configured++, peer);
-      this.find(peer)?.set(NeighborFlag.discovered, false);
+      this.discovered?.delete(this.find(peer) as Neighbor);
     }
     return this.info(peer, true, this.context.now);
   }
@@ -369,7 +371,7 @@ export class Peers extends PeerTable {
     if (!isFull) this.insert(this.list.length, peer);
     else outbox.onLimit?.('discoveredPeers');
     const neighbor = this.addRecord(peer);
-    neighbor.set(NeighborFlag.discovered, true);
+    (this.discovered ??= new Set()).add(neighbor);
     if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
       this.limiter ??= new AmplificationLimiter(this.context, this.settings);
       this.limiter.add(peer);
@@ -387,8 +389,8 @@ export class Peers extends PeerTable {
   private evictLongestSilent(peer: Peer): Peer {
     let dropped = this.at(this.configured);
     let earliest = Number.POSITIVE_INFINITY;
-    for (const neighbor of this.neighbors) {
-      if (!neighbor.is(NeighborFlag.discovered) || (neighbor.heardAt ?? 0) >= earliest) continue;
+    for (const neighbor of this.discovered ?? []) {
+      if ((neighbor.heardAt ?? 0) >= earliest) continue;
       dropped = neighbor.peer;
       earliest = neighbor.heardAt ?? 0;
     }
@@ -399,6 +401,7 @@ export class Peers extends PeerTable {
 
   private onPeerRemoved(peer: Peer): void {
     const neighbor = this.find(peer);
+    if (neighbor !== undefined) this.discovered?.delete(neighbor);
     this.removeRecord(peer);
     this.limiter?.delete(peer);
     this.moves?.delete(peer);

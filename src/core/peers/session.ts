@@ -65,6 +65,7 @@ export class Session {
   state: 'replicate' | 'catch-up' | 'silent' = 'replicate';
   /** Time of the last activity in either direction. */
   usedAt = 0;
+  isClosed = false;
 
   // Sending rumors.
 
