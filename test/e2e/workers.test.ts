@@ -1,6 +1,7 @@
 // Checks that simulations behave the same in worker processes as in the command's own process.
 // @module-tag real-time
 
+import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -44,6 +45,27 @@ test('a run that exceeds an explicit heap limit reports one clear error', async 
   const run = programs.run(process.execPath, args);
   expect(await run.exited).toBe(1);
   expect(run.stderr).toMatch(/^peerster network: out of memory: .*--max-old-space-size.*\n$/);
+});
+
+test('a second Ctrl-C also ends a worker that is stuck', async () => {
+  // The strategy blocks only in a worker, and for a limited time so that a failure leaves no process behind.
+  writeFileSync(
+    join(directory, 'stuck.js'),
+    `if (process.send) {
+      console.error('worker ' + process.pid);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_000);
+    }
+    export default () => ({ onRumor() {} });`,
+  );
+  const run = programs.start(['network', 'run', writeNetwork('./stuck.js')]);
+  await run.until(({ stderr }) => /worker \d+\n/.test(stderr));
+  const pid = Number(/worker (\d+)/.exec(run.stderr)?.[1]);
+  const interrupts = setInterval(() => run.child.kill('SIGINT'), 100);
+  expect(await run.exited.finally(() => clearInterval(interrupts))).toBe(130);
+  // A killed process remains a zombie until init reaps it.
+  await expect
+    .poll(() => spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).stdout.trim())
+    .toMatch(/^(Z.*)?$/);
 });
 
 test('heapFlags divides the memory between the generations and keeps explicit settings', () => {

@@ -206,7 +206,7 @@ export class WorkerPool {
 
 /** Returns a low estimate of the number of deliveries in one run. */
 function estimateDeliveries({ nodes, workload }: Scenario): number {
-  return nodes.length * Math.max(1, ...workload.map(({ messages = 1 }) => messages));
+  return nodes.length * workload.reduce((max, { messages = 1 }) => Math.max(max, messages), 1);
 }
 
 function describeOutOfMemory(): string {

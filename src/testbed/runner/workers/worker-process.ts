@@ -37,6 +37,13 @@ type WorkerMessage =
 /** Matches the first line of V8's crash report for a full heap, which `OutOfMemoryError` replaces. */
 const OUT_OF_MEMORY_REPORT = /^<--- Last few GCs --->|^FATAL ERROR: .*out of memory/;
 
+/** The worker processes that have not exited yet. */
+const running = new Set<ChildProcess>();
+
+function killRunning(): void {
+  for (const child of running) child.kill('SIGKILL');
+}
+
 /** A child process that executes one task at a time. */
 export class WorkerProcess {
   hasExited = false;
@@ -54,6 +61,9 @@ export class WorkerProcess {
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
+    // A worker that is stuck in synchronous code never notices that its parent has exited.
+    if (running.size === 0) process.on('exit', killRunning);
+    running.add(this.child);
     let isOutOfMemory = false;
     let blankLines = ''; // Held back because the crash report starts with a blank line.
     createInterface(this.child.stderr as Readable).on('line', (line) => {
@@ -73,6 +83,8 @@ export class WorkerProcess {
     });
     void this.exited.then((error) => {
       this.hasExited = true;
+      running.delete(this.child);
+      if (running.size === 0) process.off('exit', killRunning);
       return this.call?.fail(error);
     });
   }
