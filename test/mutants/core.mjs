@@ -521,8 +521,8 @@ export const CORE = [
   [
     'pending-strategy-messages-are-unbounded',
     'dissemination/strategy-context.ts',
-    'else if (waiting.contents.length < LIMITS.pendingStrategyMessages) ',
-    'else ',
+    'waiting.contents.length < LIMITS.pendingStrategyMessages',
+    'true',
   ],
   [
     'unvalidated-peer-receives-strategy-message',
