@@ -33,13 +33,13 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'files.memory': { atMost: 50 },
   'log.ready.ratio': { atMost: 15 },
 
-  'emulated.mongering.ratio': { atMost: 450 },
-  'emulated.tree.ratio': { atMost: 650 },
-  'emulated.many-rumors.ratio': { atMost: 370 },
+  'emulated.mongering.ratio': { atMost: 320 },
+  'emulated.tree.ratio': { atMost: 550 },
+  'emulated.many-rumors.ratio': { atMost: 300 },
   'emulated.small.ratio': { atMost: 90 },
   'emulated.mongering.heap': { atMost: 4_400 },
-  'emulated.tree.heap': { atMost: 9_300 },
-  'emulated.many-rumors.heap': { atMost: 1_900 },
+  'emulated.tree.heap': { atMost: 9_000 },
+  'emulated.many-rumors.heap': { atMost: 1_400 },
 
   'start.help.ratio': { atMost: 2.5 },
   'start.client.ratio': { atMost: 5 },
