@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
   Capability,

@@ -21,7 +21,8 @@ def test_start_accepts_nodes_and_addresses_as_peers(alice: Node, peerster_node: 
         assert [each.address for each in peerster_node(peers=peers).peers()] == addresses
 
 
-def test_send_batch_publishes_all_messages_or_none(alice: Node) -> None:
+def test_send_batch_publishes_all_messages_or_none(peerster_node: StartNode) -> None:
+    alice = peerster_node("alice")
     with pytest.raises(PeersterError) as raised:
         alice.send_batch(["valid", ""])
     assert (raised.value.reason, raised.value.metadata["index"]) == ("INVALID_TEXT", "1")

@@ -20,7 +20,8 @@ export const MIN_NODES_WITHOUT_GREETINGS = 10_000;
  * - ID recovery times out during the warm-up, so the publisher does not have to wait.
  * - The scenario does not set `startupStatusPeers` itself.
  *
- * Without greetings, links draw different delays from the same distribution, as they would with another seed.
+ * Without greetings, links draw different delays from the same distribution and simultaneous datagrams may be ordered
+ * differently, as with another seed.
  */
 export function canSkipGreetings(scenario: Scenario, strategies: readonly string[]): boolean {
   const { nodes, overrides, programs, workload, timeline, churn } = scenario;

@@ -15,15 +15,23 @@ async function run(lines: string, seed = 7) {
   onTestFinished(() => runner.close());
   const deliveries: string[] = [];
   runner.engine.observe({ onAccepted: (at, node) => void deliveries.push(`${node} at ${at}`) });
-  return { report: (await runner.run()).report, deliveries };
+  return { report: (await runner.run()).report, deliveries: deliveries.toSorted() };
 }
 
-test.each([1, 2, 3])('with seed %i, mongering delivers one rumor at the same times without greetings', async (seed) => {
-  const file = 'strategy: mongering\nlinks: { delay: 30 ms }\nwarmUp: 300 ms\n';
-  const { deliveries } = await run(file, seed);
-  expect(deliveries).toHaveLength(60);
-  expect((await run(`${file}settings: { startupStatusPeers: 0 }`, seed)).deliveries).toEqual(deliveries);
-});
+test.each([1, 2, 3, 4, 5])(
+  'with seed %i, mongering delivers one rumor at the same times without greetings',
+  async (seed) => {
+    // Every link gets its own fixed delay, so that no random delay is drawn and no two datagrams arrive together.
+    const delays = Array.from(
+      { length: 60 },
+      (_, at) => `{ on: n${at + 1}, delay: ${Math.sqrt(at + 30).toFixed(3)} ms }`,
+    );
+    const file = `strategy: mongering\nlinks: [${delays.join(', ')}]\nwarmUp: 300 ms\n`;
+    const { deliveries } = await run(file, seed);
+    expect(deliveries).toHaveLength(60);
+    expect((await run(`${file}settings: { startupStatusPeers: 0 }`, seed)).deliveries).toEqual(deliveries);
+  },
+);
 
 test.each([
   [true, 'mongering', `${ONE_RUMOR}warmUp: 300 ms`],

@@ -88,9 +88,9 @@ describe('admission control', () => {
 
   test('shares the budget between networks until one is deleted', async () => {
     const { networks } = startServer();
-    const create = (name: string) => networks.createNetwork(networkRequest('ring', 1_600, { name }));
+    const create = (name: string) => networks.createNetwork(networkRequest('ring', 1_800, { name }));
     await create('a');
-    await expect(create('b')).rejects.toMatchObject(exhausted('1,600 nodes'));
+    await expect(create('b')).rejects.toMatchObject(exhausted('1,800 nodes'));
     await networks.deleteNetwork({ network: 'a' });
     await create('b');
   });

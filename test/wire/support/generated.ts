@@ -129,7 +129,7 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
     response: packet.response,
     fingerprints: fingerprintsOf(packet),
     name: packet.name,
-    wantsName: packet.wantsName,
+    wantsName: packet.wantsName || undefined,
   };
 }
 
