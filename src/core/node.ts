@@ -140,6 +140,11 @@ export class Node {
     return this.parts.settings;
   }
 
+  /** Name of the node's cluster, or undefined if the node is compatible with the EPFL course. */
+  get cluster(): string | undefined {
+    return this.parts.cluster;
+  }
+
   /** The log of all messages that this node has accepted, in order. */
   get log(): MessageLog {
     return this.parts.rumors.log;
@@ -596,6 +601,8 @@ export interface NodeOptions {
   /** This node's gossip address as `ip:port`, which is used as the relay address in simple mode. */
   readonly address: string;
   readonly peers: PeerList;
+  /** Name of the node's cluster. If unset, the node stays compatible with the EPFL course (CS-438). */
+  readonly cluster?: string | undefined;
   /** Returns whether a peer's address is this node's own address. */
   readonly isSelf: (peer: Peer) => boolean;
   /** Start time on the host's monotonic clock, in milliseconds. */
@@ -622,6 +629,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   now: number;
   readonly random: Random;
   readonly settings: Settings;
+  readonly cluster: string | undefined;
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
@@ -643,6 +651,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.host = options.outbox;
     this.gate = storage && new DurabilityGate(options.name, options.outbox, storage.log);
     this.settings = options.settings;
+    this.cluster = options.cluster;
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
     this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.capabilitiesOf);

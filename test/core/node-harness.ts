@@ -19,6 +19,7 @@ export interface NodeHarnessOptions {
   readonly name?: string;
   readonly peers?: readonly Peer[];
   readonly simple?: boolean;
+  readonly cluster?: string;
   readonly strategy?: DisseminationFactory;
   readonly seed?: number;
   readonly settings?: Partial<Record<SettingName, number>>;
@@ -87,6 +88,7 @@ export class NodeHarness {
       fileHost: options.fileHost,
       outbox,
       simple: options.simple ?? false,
+      cluster: options.cluster,
       strategy: options.strategy,
       address: '10.0.0.1:5000',
       peers: options.peers ?? [],

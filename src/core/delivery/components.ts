@@ -8,6 +8,8 @@ import type { LocalVersionVector } from '../rumors/version-vector.js';
 export interface NodeComponents {
   readonly context: Context;
   readonly settings: Settings;
+  /** Name of the node's cluster, or undefined if the node is compatible with the EPFL course. */
+  readonly cluster: string | undefined;
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;

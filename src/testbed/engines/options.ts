@@ -31,6 +31,8 @@ interface AuditOptions {
 
 /** The initial configuration of an engine. Nodes, links and faults may change while the network runs. */
 export interface EngineOptions {
+  /** Name of the cluster that all nodes belong to. If unset, the nodes are compatible with the EPFL course. */
+  readonly cluster?: string | undefined;
   /** Seed for all random choices. */
   readonly seed: number;
   /** Default settings, which individual nodes can override. */

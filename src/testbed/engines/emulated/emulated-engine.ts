@@ -201,6 +201,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       settings,
       strategy,
       storage,
+      cluster: this.options.cluster,
       simple: strategy.isSimple === true,
       address: `virtual:${index}`,
       now: this.now,
