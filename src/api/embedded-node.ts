@@ -164,6 +164,11 @@ export class EmbeddedNode implements AsyncDisposable {
     return this.udp.info.name;
   }
 
+  /** Name of the node's cluster. Undefined if the node belongs to no cluster. */
+  get cluster(): string | undefined {
+    return this.udp.query((node) => node.cluster);
+  }
+
   /** The address at which peers reach the node, as `ip:port`. */
   get gossipAddress(): string {
     return this.udp.info.gossipAddress;

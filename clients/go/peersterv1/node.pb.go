@@ -1076,7 +1076,9 @@ type Node struct {
 	// The node's storage configuration. Unset if the node keeps its messages only in memory.
 	Storage *NodeStorage `protobuf:"bytes,12,opt,name=storage,proto3" json:"storage,omitempty"`
 	// The node's signing state. Unset if the `signatures` setting is disabled.
-	Signing       *Signing `protobuf:"bytes,13,opt,name=signing,proto3" json:"signing,omitempty"`
+	Signing *Signing `protobuf:"bytes,13,opt,name=signing,proto3" json:"signing,omitempty"`
+	// The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course.
+	Cluster       string `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1200,6 +1202,13 @@ func (x *Node) GetSigning() *Signing {
 		return x.Signing
 	}
 	return nil
+}
+
+func (x *Node) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
 }
 
 // The state of a node that signs and verifies rumors.
@@ -4798,7 +4807,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\"\x10\n" +
 	"\x0eGetNodeRequest\"8\n" +
 	"\x0fGetNodeResponse\x12%\n" +
-	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\x84\x04\n" +
+	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\x9e\x04\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -4815,7 +4824,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	" \x01(\tR\vresumeToken\x12#\n" +
 	"\roldest_offset\x18\v \x01(\x04R\foldestOffset\x122\n" +
 	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12.\n" +
-	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\"O\n" +
+	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\x12\x18\n" +
+	"\acluster\x18\x14 \x01(\tR\acluster\"O\n" +
 	"\aSigning\x12\x1d\n" +
 	"\n" +
 	"public_key\x18\x01 \x01(\tR\tpublicKey\x12%\n" +

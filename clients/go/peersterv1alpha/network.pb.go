@@ -692,7 +692,9 @@ type Network struct {
 	Failure string `protobuf:"bytes,12,opt,name=failure,proto3" json:"failure,omitempty"`
 	// The default dissemination strategy of the network's nodes: `tree`, `mongering`, `simple`, or the path of a custom
 	// strategy.
-	Strategy      string `protobuf:"bytes,13,opt,name=strategy,proto3" json:"strategy,omitempty"`
+	Strategy string `protobuf:"bytes,13,opt,name=strategy,proto3" json:"strategy,omitempty"`
+	// The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course.
+	Cluster       string `protobuf:"bytes,14,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -814,6 +816,13 @@ func (x *Network) GetFailure() string {
 func (x *Network) GetStrategy() string {
 	if x != nil {
 		return x.Strategy
+	}
+	return ""
+}
+
+func (x *Network) GetCluster() string {
+	if x != nil {
+		return x.Cluster
 	}
 	return ""
 }
@@ -2406,7 +2415,11 @@ type CreateNetworkRequest struct {
 	OpenExisting bool `protobuf:"varint,19,opt,name=open_existing,json=openExisting,proto3" json:"open_existing,omitempty"`
 	// Optional. If true, the network is deleted automatically after two minutes without any call that refers to it. A
 	// temporary network is not listed by ListNetworks and must always be addressed by name.
-	Temporary     bool `protobuf:"varint,20,opt,name=temporary,proto3" json:"temporary,omitempty"`
+	Temporary bool `protobuf:"varint,20,opt,name=temporary,proto3" json:"temporary,omitempty"`
+	// Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
+	// digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
+	// are compatible with the EPFL course.
+	Cluster       string `protobuf:"bytes,21,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2596,6 +2609,13 @@ func (x *CreateNetworkRequest) GetTemporary() bool {
 	return false
 }
 
+func (x *CreateNetworkRequest) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
 type isCreateNetworkRequest_Shape interface {
 	isCreateNetworkRequest_Shape()
 }
@@ -2617,9 +2637,9 @@ type CreateNetworkRequest_Graphml struct {
 }
 
 type CreateNetworkRequest_NetworkFile struct {
-	// The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
-	// and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
-	// must be unset. The file's timeline and workload start after its warm-up period.
+	// The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
+	// `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links` and
+	// `program` fields must be unset. The file's timeline and workload start after its warm-up period.
 	NetworkFile string `protobuf:"bytes,7,opt,name=network_file,json=networkFile,proto3,oneof"`
 }
 
@@ -8742,7 +8762,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xe8\x03\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\x82\x04\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -8760,7 +8780,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	" \x01(\rR\x14scheduledActionCount\x12\x14\n" +
 	"\x05speed\x18\v \x01(\x01R\x05speed\x12\x18\n" +
 	"\afailure\x18\f \x01(\tR\afailure\x12\x1a\n" +
-	"\bstrategy\x18\r \x01(\tR\bstrategy\"\xb9\x01\n" +
+	"\bstrategy\x18\r \x01(\tR\bstrategy\x12\x18\n" +
+	"\acluster\x18\x0e \x01(\tR\acluster\"\xb9\x01\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.peerster.v1alpha.NodeStateR\x05state\x12%\n" +
@@ -8874,7 +8895,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x80\b\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x9a\b\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -8896,7 +8917,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\astorage\x18\x11 \x01(\bR\astorage\x12:\n" +
 	"\battached\x18\x12 \x03(\v2\x1e.peerster.v1alpha.AttachedNodeR\battached\x12#\n" +
 	"\ropen_existing\x18\x13 \x01(\bR\fopenExisting\x12\x1c\n" +
-	"\ttemporary\x18\x14 \x01(\bR\ttemporary\x1a;\n" +
+	"\ttemporary\x18\x14 \x01(\bR\ttemporary\x12\x18\n" +
+	"\acluster\x18\x15 \x01(\tR\acluster\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +

@@ -21,10 +21,11 @@ import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
-  const { log, strategyName, settings, signing } = control.query((node) => node);
+  const { log, strategyName, settings, signing, cluster } = control.query((node) => node);
   return {
     ...getNodeIdentity(control),
     version,
+    cluster: cluster ?? '',
     strategy: strategyName,
     settings: describeSettings(settings),
     startTime: toTimestamp(control.info.startTime),

@@ -103,6 +103,7 @@ function formatSummary(status: NodeStatus): string {
   const { storage, signing } = info;
   const rows: readonly (readonly [label: string, value: string])[] = [
     ['Name', info.name],
+    ['Cluster', info.cluster || 'none (compatible with the EPFL course)'],
     ['Version', info.version],
     ['Gossip address', info.gossipAddress],
     ['API address', info.uiAddress],

@@ -235,7 +235,7 @@ class NodeRunner {
 
   /** Announces that the node is ready, with the startup log line and the output for -v and -ready. */
   private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
-    const { format, output, verbose, ready, logsStartup, strategy } = this.options;
+    const { format, output, verbose, ready, logsStartup, strategy, cluster } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
     const page = this.web?.url;
@@ -247,6 +247,7 @@ class NodeRunner {
         ...(page !== undefined && { webUrl: page }),
         ...(metrics !== undefined && { metricsUrl: metrics.url }),
         strategy,
+        ...(cluster !== undefined && { cluster }),
       };
       logWriter.write(`${formatLogLine({ name, format }, 'info', 'node started', fields)}\n`);
       if (isInteractive && format !== 'json') {

@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
@@ -44,6 +45,12 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'peers',
       placeholder: 'IP:PORT,…',
       description: 'comma-separated list of initial peers; a host name stands for all of its addresses',
+    },
+    {
+      name: 'cluster',
+      placeholder: 'NAME',
+      description:
+        'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: no cluster, compatible with the EPFL course)',
     },
   ],
   'Protocol flags': [
@@ -311,8 +318,10 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
   const metrics = values.get('metrics') ?? '';
   const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
   checkStorageFlags(values);
-  return {
+  const cluster = values.get('cluster') || undefined;
+  const parsed: NodeArguments = {
     name: values.get('name'),
+    cluster: cluster && withUsageErrors(() => validateClusterName(cluster)),
     defaultName: defaultName(values.get('gossipAddr') as string),
     gossipAddress: values.get('gossipAddr') as string,
     advertise: values.get('advertise'),
@@ -353,6 +362,8 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '-metrics')),
     allowsAttach: values.isEnabled('allow-attach'),
   };
+  withUsageErrors(() => validateClusterMember(cluster, parsed.settings, parsed.strategy === 'simple'));
+  return parsed;
 }
 
 /**

@@ -13,6 +13,7 @@ import {
 import { strategyFactoryFromFunction } from '../../core/dissemination/custom-strategy.js';
 import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
 import type { Connections } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
@@ -51,6 +52,12 @@ export interface UdpNodeOptions {
   readonly defaultName?: string | undefined;
   /** Whether to use the node's advertised address as its name, instead of `name`. */
   readonly isNamedByAddress?: boolean | undefined;
+  /**
+   * Name of the cluster to join: 1 to 32 ASCII letters, digits, `.`, `_` or `-`. The node then gossips only with nodes
+   * that have the same cluster name, and gives the stronger guarantees in docs/concepts/clusters.md. By default, the
+   * node belongs to no cluster and is compatible with the EPFL course (CS-438).
+   */
+  readonly cluster?: string | undefined;
   /** UDP address to listen on, as `host:port`. Port 0 selects any free port. */
   readonly gossipAddress: string;
   /** Address to advertise to other nodes, if it differs from the bound address. Port 0 stands for the bound port. */
@@ -129,7 +136,10 @@ function checkOptions(options: UdpNodeOptions) {
   if (strategy === undefined)
     validateStrategySettings(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
   const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
+  const cluster = options.cluster === undefined ? undefined : validateClusterName(options.cluster);
+  validateClusterMember(cluster, changes, factory.isSimple === true);
   return {
+    cluster,
     name: name === undefined ? undefined : validateName(name),
     defaultName: defaultName ?? 'node',
     isNamedByAddress: options.isNamedByAddress === true,

@@ -291,6 +291,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     const { info, settings, strategy, seed, memory, peers, signing, storage, connections } = this.parts;
     return new Endpoint({
       name: info.name,
+      cluster: this.parts.cluster,
       settings,
       simple: strategy.isSimple === true,
       memory,
@@ -334,6 +335,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
 interface UdpNodeParts {
   readonly info: NodeInfo;
+  readonly cluster: string | undefined;
   readonly settings: Settings;
   readonly strategy: DisseminationFactory;
   readonly seed: number;

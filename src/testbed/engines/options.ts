@@ -2,6 +2,7 @@
 // options.
 
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { validateClusterMember } from '../../core/protocol/cluster.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -9,7 +10,8 @@ import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
-import type { ExternalProgram, ProgramAssignment } from '../scenario/programs/external-program.js';
+import { type ExternalProgram, type ProgramAssignment, programForNode } from '../scenario/programs/external-program.js';
+import { externalProgramInClusterError } from '../scenario/programs/program-check.js';
 import type { NamedStrategy, ScenarioNode } from '../scenario/scenario-node.js';
 import type { LinkWithProperties } from '../scenario/topology/formats/named-graph.js';
 import type { Links } from '../scenario/topology/links.js';
@@ -138,9 +140,25 @@ export function deriveNodeRandom(seeds: Random, name: string, instance: number):
   return seeds.fork(instance === 0 ? name : `${name}, life ${instance + 1}`);
 }
 
+/**
+ * Throws INVALID_SETTING if the network is a cluster and the node cannot be a member because of its program, strategy
+ * or settings.
+ */
+export function checkClusterNode(
+  scenarioNode: ScenarioNode,
+  network: Pick<EngineOptions, 'cluster' | 'programs' | 'settings' | 'strategy' | 'strategies'>,
+): void {
+  const { cluster, programs } = network;
+  if (cluster === undefined) return;
+  if (programForNode(scenarioNode, programs) !== undefined) throw externalProgramInClusterError(cluster);
+  const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
+  validateClusterMember(cluster, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
+}
+
 /** The effective configuration of one instance of a node. */
 export interface NodeConfig {
   readonly name: string;
+  readonly cluster: string | undefined;
   readonly settings: Settings;
   readonly strategy: NamedStrategy;
   readonly program: ExternalProgram | undefined;
@@ -149,7 +167,7 @@ export interface NodeConfig {
 
 /** Combines a node's options with the network's defaults. Throws INVALID_SETTING or UNSUPPORTED. */
 export function resolveNodeConfig(
-  network: Pick<EngineOptions, 'seed' | 'settings' | 'strategy' | 'strategies'>,
+  network: Pick<EngineOptions, 'cluster' | 'seed' | 'settings' | 'strategy' | 'strategies'>,
   scenarioNode: ScenarioNode,
   instance: number,
 ): NodeConfig {
@@ -157,6 +175,7 @@ export function resolveNodeConfig(
   const seed = deriveNodeRandom(new Random(network.seed).fork('nodes'), name, instance).next();
   return {
     name,
+    cluster: network.cluster,
     settings: resolveNodeSettings(scenarioNode, network.settings),
     strategy: resolveNodeStrategy(scenarioNode, network),
     program,

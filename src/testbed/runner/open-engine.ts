@@ -3,7 +3,7 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { StdioNodeSupport } from '../engines/emulated/stdio-manager.js';
 import type { Engine } from '../engines/engine.js';
-import type { EngineOptions } from '../engines/options.js';
+import { checkClusterNode, type EngineOptions } from '../engines/options.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkEngine, checkSameProtocol } from '../scenario/programs/program-check.js';
@@ -66,6 +66,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
     checkEngine(program, kind);
     checkSameProtocol(program, programs);
   }
+  if (options.cluster !== undefined) for (const node of nodes) checkClusterNode(node, options);
   const open = await ENGINE_LOADERS[kind]();
   return open(options);
 }

@@ -102,6 +102,7 @@ export async function openNetwork(
     ...options,
     onCreated: (created) => (target = new ConvergenceTarget(created)),
     seed,
+    cluster: scenario.cluster,
     settings: settings({ ...scenario.settings, ...(skipsGreetings && { startupStatusPeers: 0 }) }),
     nodes: scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)),
     programs: scenario.programs,

@@ -50,6 +50,8 @@ export interface Scenario {
   readonly engine: EngineKind;
   /** Seed for all random choices, unless the run specifies a different seed. */
   readonly seed: number | undefined;
+  /** Name of the cluster that all nodes belong to. Undefined if the nodes are compatible with the EPFL course. */
+  readonly cluster: string | undefined;
   /** The initial nodes, one for each vertex of the topology. */
   readonly nodes: readonly ScenarioNode[];
   readonly topology: ScenarioTopology;
@@ -116,6 +118,7 @@ export const EMPTY_SCENARIO: Scenario = {
   name: '',
   engine: 'emulated',
   seed: undefined,
+  cluster: undefined,
   nodes: [],
   topology: [],
   overrides: [],

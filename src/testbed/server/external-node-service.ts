@@ -90,6 +90,7 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
   return {
     ...getNodeIdentity(control),
     version: '',
+    cluster: '',
     strategy: record.simple ? 'simple' : 'mongering',
     settings: [],
     startTime: toTimestamp(startTime),

@@ -46,6 +46,7 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
     strategy: hosted.strategy,
+    cluster: network.scenario.cluster ?? '',
   };
 }
 

@@ -96,6 +96,7 @@ class NetworkOptions(TypedDict, total=False):
     seed: int | None
     settings: Mapping[str, float] | None
     strategy: str | None
+    cluster: str | None
     delay: Seconds | None
     loss: float
     max_output_lines: int
@@ -118,6 +119,7 @@ def build_create_request(
     seed: int | None = None,
     settings: Mapping[str, float] | None = None,
     strategy: str | None = None,
+    cluster: str | None = None,
     delay: Seconds | None = None,
     loss: float = 0.0,
     max_output_lines: int = 0,
@@ -132,6 +134,7 @@ def build_create_request(
         max_output_lines=max_output_lines,
         program=_program_message(external, interface),
         strategy=strategy or "",
+        cluster=cluster or "",
         storage=storage,
     )
     if file is not None:

@@ -223,6 +223,7 @@ class NodeInfo:
         incarnation: Identifier of the log. It changes when the node starts without its previous log.
         gossip_address: Address at which peers reach the node.
         ui_address: Address of the node's own gRPC API. Empty if the node has none.
+        cluster: Name of the node's cluster. Empty if the node belongs to no cluster.
         version: Version of Peerster.
         strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the path of a custom strategy.
         settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
@@ -238,6 +239,7 @@ class NodeInfo:
     incarnation: str
     gossip_address: str
     ui_address: str
+    cluster: str
     version: str
     strategy: str
     settings: dict[str, float]
@@ -448,6 +450,7 @@ class NetworkInfo:
         speed: Seconds of network time per real second. 0 if time advances only while a call waits.
         failure: Description of the first scheduled action that failed. Empty if none has failed.
         strategy: Default dissemination strategy of the nodes.
+        cluster: Name of the cluster that all nodes belong to. Empty if they belong to no cluster.
         nodes: The first 1,000 nodes. ``Network.node_statuses`` returns all nodes.
         links: The first 10,000 links.
         faults: Active faults.
@@ -467,6 +470,7 @@ class NetworkInfo:
     speed: float
     failure: str
     strategy: str
+    cluster: str
     nodes: list[NodeStatus]
     links: list[Link]
     faults: list[ActiveFault]

@@ -30,6 +30,8 @@ export interface StartNodeOptions {
    * Default: `tree`.
    */
   readonly strategy?: string;
+  /** Name of the cluster to join (docs/concepts/clusters.md). Default: none, compatible with the EPFL course. */
+  readonly cluster?: string;
   /** Data directory in which the node persists its log across restarts. Default: no persistence. */
   readonly data?: string;
   /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
@@ -61,7 +63,7 @@ export type Started<Client> = Client & { readonly program: Program };
  * ```
  */
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
-  const { name, peers = [], strategy, data, tls, flags = [] } = options;
+  const { name, peers = [], strategy, cluster, data, tls, flags = [] } = options;
   const peerAddresses = await Promise.all(peers.map((peer) => Node.gossipAddressOf(peer)));
   const directory = makeDirectory();
   const values = {
@@ -72,6 +74,7 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     name,
     peers: peerAddresses.join(',') || undefined,
     strategy,
+    cluster,
     tls,
     data,
   };

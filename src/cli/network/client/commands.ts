@@ -130,6 +130,7 @@ interface CreateFlags {
   readonly attach?: string;
   readonly seed?: number;
   readonly strategy?: string;
+  readonly cluster?: string;
 }
 
 /** Creates a network from a network file or a named topology. --network sets the name of the new network. */
@@ -149,6 +150,7 @@ export async function create(
     engine: stringToEnum(api.NetworkEngine, engine),
     ...(seed !== undefined && { seed: BigInt(seed) }),
     strategy,
+    cluster: flags.cluster ?? '',
     storage: flags.storage ?? false,
     attached: readAttachedNodes(flags).map(toAttachedMessage),
     ...(file === undefined
@@ -386,7 +388,7 @@ export async function get({
   const response = await networks.getNetwork({ network });
   const summary = response.network as api.Network;
   const lines = [
-    `${summary.name}: ${enumToString(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
+    `${summary.name}: ${enumToString(api.NetworkEngine, summary.engine)}, ${summary.cluster && `cluster ${summary.cluster}, `}strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
     `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'scheduled action')}`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
     ...response.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),

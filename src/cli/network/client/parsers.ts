@@ -61,6 +61,10 @@ const COMMANDS: readonly CommandDefinition[] = [
       strategyOption(
         '; custom strategies require a server started with --allow-strategies (default: from the network file, or tree)',
       ),
+      new Option(
+        '--cluster <name>',
+        'name of the cluster that all nodes belong to (default: from the network file, or none)',
+      ),
     ],
     examples: [
       'create examples/networks/broadcast.yaml --seed 7',

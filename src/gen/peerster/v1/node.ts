@@ -658,7 +658,11 @@ export interface Node {
     | NodeStorage
     | undefined;
   /** The node's signing state. Unset if the `signatures` setting is disabled. */
-  signing: Signing | undefined;
+  signing:
+    | Signing
+    | undefined;
+  /** The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course. */
+  cluster: string;
 }
 
 /** The state of a node that signs and verifies rumors. */
@@ -2303,6 +2307,7 @@ function createBaseNode(): Node {
     oldestOffset: 0n,
     storage: undefined,
     signing: undefined,
+    cluster: "",
   };
 }
 
@@ -2349,6 +2354,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.signing !== undefined) {
       Signing.encode(message.signing, writer.uint32(106).fork()).join();
+    }
+    if (message.cluster !== "") {
+      writer.uint32(162).string(message.cluster);
     }
     return writer;
   },
@@ -2470,6 +2478,14 @@ export const Node: MessageFns<Node> = {
             message.signing = Signing.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2517,6 +2533,7 @@ export const Node: MessageFns<Node> = {
         : 0n,
       storage: isSet(object.storage) ? NodeStorage.fromJSON(object.storage) : undefined,
       signing: isSet(object.signing) ? Signing.fromJSON(object.signing) : undefined,
+      cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
     };
   },
 
@@ -2561,6 +2578,9 @@ export const Node: MessageFns<Node> = {
     if (message.signing !== undefined) {
       obj.signing = Signing.toJSON(message.signing);
     }
+    if (message.cluster !== "") {
+      obj.cluster = message.cluster;
+    }
     return obj;
   },
 
@@ -2592,6 +2612,7 @@ export const Node: MessageFns<Node> = {
     message.signing = (object.signing !== undefined && object.signing !== null)
       ? Signing.fromPartial(object.signing)
       : undefined;
+    message.cluster = object.cluster ?? "";
     return message;
   },
 };

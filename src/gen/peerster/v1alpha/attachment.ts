@@ -75,6 +75,11 @@ export interface AttachRequest {
   storage: boolean;
   /** Optional. The seed for the random choices of the node and its links. Must not exceed 2^53 - 1. */
   seed: bigint;
+  /**
+   * Optional. The name of the cluster that the node belongs to during the run, regardless of its `-cluster` flag. If
+   * empty, the node belongs to no cluster during the run.
+   */
+  cluster: string;
 }
 
 export interface AttachRequest_SettingsEntry {
@@ -214,7 +219,16 @@ export interface DetachResponse {
 }
 
 function createBaseAttachRequest(): AttachRequest {
-  return { runId: "", holder: "", leaseDuration: undefined, settings: {}, strategy: "", storage: false, seed: 0n };
+  return {
+    runId: "",
+    holder: "",
+    leaseDuration: undefined,
+    settings: {},
+    strategy: "",
+    storage: false,
+    seed: 0n,
+    cluster: "",
+  };
 }
 
 export const AttachRequest: MessageFns<AttachRequest> = {
@@ -242,6 +256,9 @@ export const AttachRequest: MessageFns<AttachRequest> = {
         throw new globalThis.Error("value provided for field message.seed of type uint64 too large");
       }
       writer.uint32(56).uint64(message.seed);
+    }
+    if (message.cluster !== "") {
+      writer.uint32(66).string(message.cluster);
     }
     return writer;
   },
@@ -318,6 +335,14 @@ export const AttachRequest: MessageFns<AttachRequest> = {
             message.seed = reader.uint64() as bigint;
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -360,6 +385,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
       strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       storage: isSet(object.storage) ? globalThis.Boolean(object.storage) : false,
       seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
+      cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
     };
   },
 
@@ -392,6 +418,9 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     if (message.seed !== 0n) {
       obj.seed = message.seed.toString();
     }
+    if (message.cluster !== "") {
+      obj.cluster = message.cluster;
+    }
     return obj;
   },
 
@@ -417,6 +446,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     message.strategy = object.strategy ?? "";
     message.storage = object.storage ?? false;
     message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
+    message.cluster = object.cluster ?? "";
     return message;
   },
 };

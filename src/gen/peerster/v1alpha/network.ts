@@ -717,6 +717,8 @@ export interface Network {
    * strategy.
    */
   strategy: string;
+  /** The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course. */
+  cluster: string;
 }
 
 /** A node in a network. */
@@ -1129,9 +1131,9 @@ export interface CreateNetworkRequest {
     { $case: "graphml"; value: string }
     | //
     /**
-     * The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
-     * and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
-     * must be unset. The file's timeline and workload start after its warm-up period.
+     * The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
+     * `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links` and
+     * `program` fields must be unset. The file's timeline and workload start after its warm-up period.
      */
     { $case: "networkFile"; value: string }
     | undefined;
@@ -1203,6 +1205,12 @@ export interface CreateNetworkRequest {
    * temporary network is not listed by ListNetworks and must always be addressed by name.
    */
   temporary: boolean;
+  /**
+   * Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
+   * digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
+   * are compatible with the EPFL course.
+   */
+  cluster: string;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -2376,6 +2384,7 @@ function createBaseNetwork(): Network {
     speed: 0,
     failure: "",
     strategy: "",
+    cluster: "",
   };
 }
 
@@ -2425,6 +2434,9 @@ export const Network: MessageFns<Network> = {
     }
     if (message.strategy !== "") {
       writer.uint32(106).string(message.strategy);
+    }
+    if (message.cluster !== "") {
+      writer.uint32(114).string(message.cluster);
     }
     return writer;
   },
@@ -2546,6 +2558,14 @@ export const Network: MessageFns<Network> = {
             message.strategy = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2597,6 +2617,7 @@ export const Network: MessageFns<Network> = {
       speed: isSet(object.speed) ? globalThis.Number(object.speed) : 0,
       failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
       strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
+      cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
     };
   },
 
@@ -2641,6 +2662,9 @@ export const Network: MessageFns<Network> = {
     if (message.strategy !== "") {
       obj.strategy = message.strategy;
     }
+    if (message.cluster !== "") {
+      obj.cluster = message.cluster;
+    }
     return obj;
   },
 
@@ -2664,6 +2688,7 @@ export const Network: MessageFns<Network> = {
     message.speed = object.speed ?? 0;
     message.failure = object.failure ?? "";
     message.strategy = object.strategy ?? "";
+    message.cluster = object.cluster ?? "";
     return message;
   },
 };
@@ -5206,6 +5231,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     attached: [],
     openExisting: false,
     temporary: false,
+    cluster: "",
   };
 }
 
@@ -5275,6 +5301,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     }
     if (message.temporary !== false) {
       writer.uint32(160).bool(message.temporary);
+    }
+    if (message.cluster !== "") {
+      writer.uint32(170).string(message.cluster);
     }
     return writer;
   },
@@ -5458,6 +5487,14 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.temporary = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5535,6 +5572,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         ? globalThis.Boolean(object.open_existing)
         : false,
       temporary: isSet(object.temporary) ? globalThis.Boolean(object.temporary) : false,
+      cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
     };
   },
 
@@ -5609,6 +5647,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.temporary !== false) {
       obj.temporary = message.temporary;
     }
+    if (message.cluster !== "") {
+      obj.cluster = message.cluster;
+    }
     return obj;
   },
 
@@ -5679,6 +5720,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     message.attached = object.attached?.map((e) => AttachedNode.fromPartial(e)) || [];
     message.openExisting = object.openExisting ?? false;
     message.temporary = object.temporary ?? false;
+    message.cluster = object.cluster ?? "";
     return message;
   },
 };

@@ -127,10 +127,11 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
 
   /** Creates the attachment without contacting the node. Throws INVALID_CREDENTIALS if the credentials are unusable. */
   private createAttachment({ node, settings, strategy }: NodeInit, entry: AttachedNode): NodeAttachment {
-    const { seed, storage } = this.options;
+    const { seed, storage, cluster = '' } = this.options;
     const requested = {
       settings: { ...settings },
       strategy: strategy.name,
+      cluster,
       storage: storage !== undefined,
       seed: BigInt(seed),
     };

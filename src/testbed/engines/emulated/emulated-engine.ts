@@ -29,7 +29,7 @@ import type {
   ObservedNodeInfo,
   PacketObserver,
 } from '../network-observer.js';
-import { deriveNodeRandom, resolveNodeStrategy } from '../options.js';
+import { checkClusterNode, deriveNodeRandom, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
 import { MemoryDisk } from './memory-disk.js';
@@ -104,6 +104,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async add(scenarioNode: ScenarioNode): Promise<number> {
+    checkClusterNode(scenarioNode, this.options);
     if (scenarioNode.program !== undefined) await this.prepareProgram(scenarioNode.program);
     const index = this.nodes.add(scenarioNode, this.now);
     this.links.addNode();

@@ -40,13 +40,14 @@ export class LocalEngine extends SocketEngine {
   }
 
   protected async startNode(init: NodeInit): Promise<NodeInstance> {
-    const { name, peers, strategy, settings, seed, data } = init;
+    const { name, cluster, peers, strategy, settings, seed, data } = init;
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
     const signing = { key: this.directories.keyOf(init) };
     const node = await startOnGossipPort(init, (gossipAddress) =>
       openUdpNode({
         name,
+        cluster,
         peers,
         settings,
         seed,

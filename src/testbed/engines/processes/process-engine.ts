@@ -111,7 +111,7 @@ export class ProcessEngine extends SocketEngine {
  * @param tokenFile Path of the bearer token file, if the node authenticates API clients.
  */
 export function buildNodeFlags(
-  { name, peers, seed, strategy, data, settings: requested }: NodeInit,
+  { name, cluster, peers, seed, strategy, data, settings: requested }: NodeInit,
   keyFile: string | undefined,
   tokenFile: string | undefined,
   gossipAddress = '127.0.0.1:0',
@@ -125,6 +125,7 @@ export function buildNodeFlags(
     `-set=${formatChangedSettings(requested)}`,
     '-ready',
     `-strategy=${strategy.name}`,
+    ...(cluster === undefined ? [] : [`-cluster=${cluster}`]),
     ...(keyFile === undefined ? [] : [`-sign-key=${keyFile}`]),
     ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),

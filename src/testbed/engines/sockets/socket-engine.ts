@@ -38,7 +38,13 @@ import {
   type NodeStateChange,
   type ObservedNodeInfo,
 } from '../network-observer.js';
-import { type EngineOptions, resolveNodeConfig, resolveNodeSettings, resolveNodeStrategy } from '../options.js';
+import {
+  checkClusterNode,
+  type EngineOptions,
+  resolveNodeConfig,
+  resolveNodeSettings,
+  resolveNodeStrategy,
+} from '../options.js';
 import {
   closeOnFailure,
   NodeCommandQueue,
@@ -151,6 +157,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   async add(scenarioNode: ScenarioNode): Promise<number> {
     this.checkOpen();
+    checkClusterNode(scenarioNode, this.options);
     const node = this.addSlot(scenarioNode);
     await this.commands.run([node], () => this.startInstance(node));
     this.reportChange(node, 'added');

@@ -4,11 +4,12 @@
 // fail. Problems are collected instead of thrown, so users can fix them all at once. Parts that are valid but have no
 // effect produce notes.
 
+import { validateClusterMember, validateClusterName } from '../../../core/protocol/cluster.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
-import { settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
+import { type Settings, settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type Assertion, assertionTimes, isBounded } from '../assertion.js';
 import { planChurn } from '../churn/churn.js';
@@ -18,8 +19,13 @@ import { createMatcher, describeLinks } from '../faults/link-selector.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
-import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../programs/program-check.js';
-import { addedNodes, latestEndTimeMs, type Scenario } from '../scenario.js';
+import {
+  checkEngine,
+  checkProgram,
+  externalProgramInClusterError,
+  MIXED_PROTOCOLS_MESSAGE,
+} from '../programs/program-check.js';
+import { addedNodes, latestEndTimeMs, type NodeOverride, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
 import { checkSettingsAffectStrategy, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
 import type { AddNote } from '../text-rows.js';
@@ -67,6 +73,7 @@ export function* checkScenario(
     ...nodeProblems(scenario),
     ...(isStrategyReplaced ? [] : unusedSettingProblems(scenario)),
     ...programProblems(scenario),
+    ...clusterProblems(scenario),
     ...faultProblems,
     ...topologyProblems,
     ...(yield* churnProblems(scenario)),
@@ -193,6 +200,18 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
     if ((part.strategy ?? strategyOf(scenario)) === 'simple')
       yield* catchProblems(part, () => validateSimpleModeSettings({ ...scenario.settings, ...part.settings }));
   for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
+}
+
+/** Reports an invalid cluster name, and the programs, strategies and settings that a cluster does not support. */
+function* clusterProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const { cluster, programs, overrides, timeline } = scenario;
+  if (cluster === undefined) return;
+  yield* catchProblems(scenario, () => validateClusterName(cluster));
+  for (const where of programs) yield { where, message: externalProgramInClusterError(cluster).message };
+  const check = (where: object, part: Pick<Partial<NodeOverride>, 'strategy'>, own: Partial<Settings> = {}) =>
+    catchProblems(where, () => validateClusterMember(cluster, own, part.strategy === 'simple'));
+  for (const part of [scenario, ...overrides]) yield* check(part, part, part.settings);
+  for (const entry of timeline) if (entry.action.do === 'add') yield* check(entry, entry.action, entry.action.settings);
 }
 
 /** Maximum number of timeline conflicts that are reported for one scenario. */

@@ -5,6 +5,7 @@ import type { CallContext } from 'nice-grpc';
 import { hasAccessControl } from '../../../api/access/scope.js';
 import { enumToString } from '../../../api/messages/enums.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
+import { validateClusterName } from '../../../core/protocol/cluster.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
 import { Digest } from '../../engines/digest.js';
@@ -271,6 +272,7 @@ function* readScenario(
     name: memory.network,
     engine,
     seed,
+    cluster: readCluster(request),
     ...(yield* readGraph(request, engine, policy, memory)),
     settings,
     links: readLinkSettings(links),
@@ -336,7 +338,7 @@ function* scenarioFromFile(
     links !== undefined
   )
     throw invalidRequest(
-      'a network file can be combined only with name, engine, seed and strategy; omit the other options',
+      'a network file can be combined only with name, engine, seed, strategy and cluster; omit the other options',
     );
   const scenario = yield* parseWithinBudget(request, text, memory);
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
@@ -358,6 +360,7 @@ function* scenarioFromFile(
     name: memory.network,
     engine,
     seed,
+    cluster: readCluster(request) ?? scenario.cluster,
     strategy,
     storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
     programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
@@ -397,6 +400,10 @@ function readEngine(requested: NetworkEngine): EngineKind | undefined {
   if (kind === '')
     throw invalidRequest(`invalid engine ${requested}: must be 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`);
   return kind === 'unspecified' ? undefined : (kind as EngineKind);
+}
+
+function readCluster({ cluster }: CreateNetworkRequest): string | undefined {
+  return cluster === '' ? undefined : validateClusterName(cluster);
 }
 
 function readSeed(requested: bigint | undefined): number | undefined {

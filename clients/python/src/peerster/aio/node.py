@@ -111,6 +111,7 @@ class Node:
         *,
         peers: str | Node | Sequence[str | Node] = (),
         strategy: str | None = None,
+        cluster: str | None = None,
         data: str | Path | None = None,
         tls: Directory | None = None,
         flags: Sequence[str] = (),
@@ -125,6 +126,8 @@ class Node:
             peers: Initial peers, as nodes or gossip addresses.
             strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the path of a
                 custom strategy (docs/guides/custom-strategies.md).
+            cluster: Name of the cluster to join (docs/concepts/clusters.md). By default, the node belongs to no cluster
+                and is compatible with the EPFL course.
             data: Directory in which the node persists its log. By default, the log is only in memory.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
             flags: Additional command-line flags, for example ``["-antiEntropy=10"]``.
@@ -143,6 +146,7 @@ class Node:
             "name": name,
             "peers": ",".join(addresses) or None,
             "strategy": strategy,
+            "cluster": cluster,
             "tls": None if tls is None else os.fspath(tls),
             "data": data,
         }

@@ -124,6 +124,7 @@ class Network:
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
+        cluster: str | None = None,
         delay: Seconds | None = None,
         loss: float = 0.0,
         max_output_lines: int = 0,
@@ -149,6 +150,8 @@ class Network:
             settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
             strategy: Dissemination strategy: ``"tree"``, ``"mongering"`` or ``"simple"``. Defaults to the network
                 file's strategy, to mongering if there are external nodes, and to tree otherwise.
+            cluster: Name of the cluster that all nodes belong to (docs/concepts/clusters.md). Defaults to the network
+                file's cluster. Without a cluster, the nodes are compatible with the EPFL course.
             delay: Latency of every link, in seconds.
             loss: Packet loss probability of every link, from 0 to 1.
             max_output_lines: Number of output lines to retain per node for ``output``.
@@ -181,6 +184,7 @@ class Network:
             seed=seed,
             settings=settings,
             strategy=strategy,
+            cluster=cluster,
             delay=delay,
             loss=loss,
             max_output_lines=max_output_lines,
@@ -230,6 +234,7 @@ class Network:
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
+        cluster: str | None = None,
         external: ExternalProgramOrDirectory | None = None,
         storage: bool = False,
         tls: Directory | None = None,
@@ -264,6 +269,7 @@ class Network:
             seed=seed,
             settings=settings,
             strategy=strategy,
+            cluster=cluster,
             external=external,
             storage=storage,
         )

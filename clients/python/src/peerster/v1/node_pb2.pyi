@@ -592,6 +592,7 @@ class Node(google.protobuf.message.Message):
     OLDEST_OFFSET_FIELD_NUMBER: builtins.int
     STORAGE_FIELD_NUMBER: builtins.int
     SIGNING_FIELD_NUMBER: builtins.int
+    CLUSTER_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
     incarnation: builtins.str
@@ -616,6 +617,8 @@ class Node(google.protobuf.message.Message):
     """The offset of the oldest message in the log. If the log is empty, this is the offset that the next message will
     have.
     """
+    cluster: builtins.str
+    """The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course."""
     @property
     def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Setting]:
         """The effective values of all protocol settings."""
@@ -652,9 +655,10 @@ class Node(google.protobuf.message.Message):
         oldest_offset: builtins.int = ...,
         storage: global___NodeStorage | None = ...,
         signing: global___Signing | None = ...,
+        cluster: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["counters", b"counters", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 

@@ -440,6 +440,7 @@ class Network(google.protobuf.message.Message):
     SPEED_FIELD_NUMBER: builtins.int
     FAILURE_FIELD_NUMBER: builtins.int
     STRATEGY_FIELD_NUMBER: builtins.int
+    CLUSTER_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the network, which is unique on its server."""
     engine: global___NetworkEngine.ValueType
@@ -466,6 +467,8 @@ class Network(google.protobuf.message.Message):
     """The default dissemination strategy of the network's nodes: `tree`, `mongering`, `simple`, or the path of a custom
     strategy.
     """
+    cluster: builtins.str
+    """The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
         """The current network time, measured from the creation of the network."""
@@ -490,9 +493,10 @@ class Network(google.protobuf.message.Message):
         speed: builtins.float = ...,
         failure: builtins.str = ...,
         strategy: builtins.str = ...,
+        cluster: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["create_time", b"create_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "create_time", b"create_time", "engine", b"engine", "failure", b"failure", "link_count", b"link_count", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "cluster", b"cluster", "create_time", b"create_time", "engine", b"engine", "failure", b"failure", "link_count", b"link_count", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
 
 global___Network = Network
 
@@ -1286,6 +1290,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     ATTACHED_FIELD_NUMBER: builtins.int
     OPEN_EXISTING_FIELD_NUMBER: builtins.int
     TEMPORARY_FIELD_NUMBER: builtins.int
+    CLUSTER_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
     engine: global___NetworkEngine.ValueType
@@ -1301,9 +1306,9 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     and bandwidth attributes on edges are applied to the links.
     """
     network_file: builtins.str
-    """The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
-    and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
-    must be unset. The file's timeline and workload start after its warm-up period.
+    """The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
+    `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links` and
+    `program` fields must be unset. The file's timeline and workload start after its warm-up period.
     """
     strategy: builtins.str
     """Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
@@ -1332,6 +1337,11 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     temporary: builtins.bool
     """Optional. If true, the network is deleted automatically after two minutes without any call that refers to it. A
     temporary network is not listed by ListNetworks and must always be addressed by name.
+    """
+    cluster: builtins.str
+    """Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
+    digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
+    are compatible with the EPFL course.
     """
     @property
     def topology(self) -> global___Topology:
@@ -1403,9 +1413,10 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         attached: collections.abc.Iterable[global___AttachedNode] | None = ...,
         open_existing: builtins.bool = ...,
         temporary: builtins.bool = ...,
+        cluster: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_seed", b"_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "digest", b"digest", "edges", b"edges", "engine", b"engine", "files", b"files", "graphml", b"graphml", "links", b"links", "max_output_lines", b"max_output_lines", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "digest", b"digest", "edges", b"edges", "engine", b"engine", "files", b"files", "graphml", b"graphml", "links", b"links", "max_output_lines", b"max_output_lines", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_seed", b"_seed"]) -> typing.Literal["seed"] | None: ...
     @typing.overload

@@ -31,6 +31,8 @@ interface AttachmentOptions {
   readonly holder: string;
   /** Duration of the lease, in milliseconds. The node detaches itself if the run makes no call for this long. */
   readonly leaseMs: number;
+  /** Name of the node's cluster during the run, if any. */
+  readonly cluster?: string | undefined;
   readonly settings: Settings;
   /** Name of a built-in dissemination strategy, or the path of a strategy module on this machine. */
   readonly strategy: string;
@@ -76,8 +78,9 @@ export class RunAttachment {
 
   /** Returns the options that override the startup options for the node's next instance. */
   getOverrides({ directories }: StartupOptions) {
-    const { settings, strategy, seed, hasStorage } = this.options;
+    const { settings, strategy, seed, hasStorage, cluster } = this.options;
     return {
+      cluster,
       settings: { ...settings },
       strategy,
       seed: deriveNodeRandom(new Random(seed).fork('nodes'), this.name, this.instances).next(),

@@ -1,6 +1,7 @@
 // AttachmentService, through which a testbed run attaches to a running node. `peerster node -allow-attach` serves this
 // service on the UIPort together with NodeService. The handlers validate and convert messages; attachable-node.ts has
 // the logic.
+
 import { setMaxListeners } from 'node:events';
 import { toDuration, toTimestamp } from '../../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../../api/messages/durations.js';
@@ -19,6 +20,7 @@ import { type ListeningServer, listen } from '../../../../api/server/listen.js';
 import { createReflectionMethods } from '../../../../api/server/reflection.js';
 import { ServiceContext } from '../../../../api/service-context.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
+import { validateClusterMember, validateClusterName } from '../../../../core/protocol/cluster.js';
 import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
 import { settings } from '../../../../core/protocol/settings.js';
 import { NodeServiceDefinition } from '../../../../gen/peerster/v1/node.js';
@@ -65,7 +67,10 @@ function attach(node: AttachableNode, request: AttachRequest) {
   if (lease < LEASE_LIMITS_MS.min || lease > LEASE_LIMITS_MS.max)
     throw invalidRequest(`invalid lease_duration ${lease} ms: must be between 1 s and 10 min`);
   const described = describeNode(node.current, VERSION);
+  const cluster = request.cluster === '' ? undefined : validateClusterName(request.cluster);
+  validateClusterMember(cluster, request.settings, request.strategy === 'simple');
   node.attach({
+    cluster,
     run: request.runId,
     holder: request.holder === '' ? 'an unknown client' : request.holder,
     leaseMs: lease,

@@ -412,6 +412,11 @@ const fields = record('a network definition', {
     description:
       'Seed for all random choices. The --seed flag overrides this value. The default is 1, except on a server, which picks a random seed.',
   },
+  cluster: {
+    shape: text,
+    description:
+      'Name of the cluster that all nodes belong to. A cluster cannot have external programs. See docs/concepts/clusters.md. By default, the nodes are compatible with the EPFL course.',
+  },
   nodes: {
     shape: nodes,
     description:

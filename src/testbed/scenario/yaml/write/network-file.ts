@@ -110,6 +110,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
       name: omitDefault('', name),
       engine: engine === 'attached' ? undefined : omitDefault(defaultEngineFor(programs), engine),
       seed,
+      cluster: scenario.cluster,
     },
     {
       nodes: writeNodeNames(scenario.nodes, typeof topology === 'string'),
