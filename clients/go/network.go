@@ -277,7 +277,7 @@ func (n *Network) Unlink(ctx context.Context, a, b string) error {
 }
 
 // AddFaults injects the faults and returns their IDs for [Network.Heal]. Build faults with [Loss], [Delay],
-// [Duplication], [Slow], [Partition] and [WithDuration].
+// [Duplication], [MTU], [Slow], [Partition] and [WithDuration].
 func (n *Network) AddFaults(ctx context.Context, faults ...*npb.Fault) ([]string, error) {
 	added, err := n.RPC.AddFaults(ctx, &npb.AddFaultsRequest{Network: n.name, Faults: faults})
 	return added.GetIds(), wrap(err)
@@ -490,6 +490,12 @@ func Delay(delay time.Duration) *npb.Fault {
 // Duplication returns a fault that duplicates each packet on every link with the given probability (0 to 1).
 func Duplication(probability float64) *npb.Fault {
 	return &npb.Fault{Kind: &npb.Fault_Duplication{Duplication: probability}}
+}
+
+// MTU returns a fault that drops the packets that exceed the given size on every link, like a path that drops IP
+// fragments. The size includes 28 bytes of IP and UDP headers.
+func MTU(bytes uint64) *npb.Fault {
+	return &npb.Fault{Kind: &npb.Fault_Mtu{Mtu: bytes}}
 }
 
 // Slow returns a fault that adds a delay to each packet that the named nodes send or receive.

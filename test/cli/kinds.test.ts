@@ -75,7 +75,7 @@ const ACTION_TIME_MS = 450;
 const VALUES: { readonly [U in keyof ValueTypeByUnit]: readonly ValueTypeByUnit[U][] } = {
   fraction: [0.4],
   ms: [20],
-  bytes: [2_000],
+  bytes: [68],
   packets: [5],
   count: [2],
   size: [1_024],
@@ -315,6 +315,7 @@ const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unk
     { distribution: { $case: 'constant', value: toDuration(0.4) } },
     { distribution: 'constant', ms: 0.4 },
   ],
+  ['mtu', '1280', 1_280n, { bytes: 1_280 }],
   ['linkFailure', '', {}, {}],
 ];
 

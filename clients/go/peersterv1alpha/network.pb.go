@@ -1649,6 +1649,7 @@ type Fault struct {
 	//	*Fault_Bandwidth
 	//	*Fault_LinkFailure
 	//	*Fault_Slow
+	//	*Fault_Mtu
 	Kind isFault_Kind `protobuf_oneof:"kind"`
 	// Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
 	// explicitly. In responses, this field contains the remaining time.
@@ -1782,6 +1783,15 @@ func (x *Fault) GetSlow() *SlowFault {
 	return nil
 }
 
+func (x *Fault) GetMtu() uint64 {
+	if x != nil {
+		if x, ok := x.Kind.(*Fault_Mtu); ok {
+			return x.Mtu
+		}
+	}
+	return 0
+}
+
 func (x *Fault) GetDuration() *durationpb.Duration {
 	if x != nil {
 		return x.Duration
@@ -1840,6 +1850,12 @@ type Fault_Slow struct {
 	Slow *SlowFault `protobuf:"bytes,10,opt,name=slow,proto3,oneof"`
 }
 
+type Fault_Mtu struct {
+	// Drops each datagram that exceeds this many bytes, including 28 bytes of IP and UDP headers, like a path that drops
+	// IP fragments. The minimum is 68.
+	Mtu uint64 `protobuf:"varint,13,opt,name=mtu,proto3,oneof"`
+}
+
 func (*Fault_Loss) isFault_Kind() {}
 
 func (*Fault_BurstLoss) isFault_Kind() {}
@@ -1855,6 +1871,8 @@ func (*Fault_Bandwidth) isFault_Kind() {}
 func (*Fault_LinkFailure) isFault_Kind() {}
 
 func (*Fault_Slow) isFault_Kind() {}
+
+func (*Fault_Mtu) isFault_Kind() {}
 
 // Timeouts and resource limits for each node that runs an external program.
 type ProgramLimits struct {
@@ -8837,7 +8855,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05delay\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12,\n" +
 	"\x12packets_per_second\x18\x02 \x01(\rR\x10packetsPerSecond\x12(\n" +
 	"\rqueue_packets\x18\x03 \x01(\rH\x00R\fqueuePackets\x88\x01\x01B\x10\n" +
-	"\x0e_queue_packets\"\xca\x04\n" +
+	"\x0e_queue_packets\"\xde\x04\n" +
 	"\x05Fault\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12=\n" +
 	"\tselection\x18\x02 \x01(\v2\x1f.peerster.v1alpha.LinkSelectionR\tselection\x12\x14\n" +
@@ -8852,7 +8870,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\tbandwidth\x18\b \x01(\v2 .peerster.v1alpha.BandwidthFaultH\x00R\tbandwidth\x12G\n" +
 	"\flink_failure\x18\t \x01(\v2\".peerster.v1alpha.LinkFailureFaultH\x00R\vlinkFailure\x121\n" +
 	"\x04slow\x18\n" +
-	" \x01(\v2\x1b.peerster.v1alpha.SlowFaultH\x00R\x04slow\x125\n" +
+	" \x01(\v2\x1b.peerster.v1alpha.SlowFaultH\x00R\x04slow\x12\x12\n" +
+	"\x03mtu\x18\r \x01(\x04H\x00R\x03mtu\x125\n" +
 	"\bduration\x18\v \x01(\v2\x19.google.protobuf.DurationR\bduration\x12 \n" +
 	"\vdescription\x18\f \x01(\tR\vdescriptionB\x06\n" +
 	"\x04kind\"\xc6\x02\n" +
@@ -9822,6 +9841,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*Fault_Bandwidth)(nil),
 		(*Fault_LinkFailure)(nil),
 		(*Fault_Slow)(nil),
+		(*Fault_Mtu)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[20].OneofWrappers = []any{
 		(*CreateNetworkRequest_Topology)(nil),

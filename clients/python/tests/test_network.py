@@ -77,6 +77,7 @@ def test_every_kind_of_fault_can_be_added_and_healed(create_network: StartNetwor
         faults.duplication(0.1),
         faults.corruption(0.01),
         faults.bandwidth(1_000_000),
+        faults.mtu(1280),
         faults.slow("n2", 0.005),
     ]
     ids = network.add_faults(*kinds)

@@ -32,6 +32,14 @@ export function duplication(probability: number): Fault {
   return Fault.fromPartial({ kind: { $case: 'duplication', value: probability } });
 }
 
+/**
+ * Returns a fault that drops the packets that exceed `bytes` on every link, like a path that drops IP fragments. The
+ * size includes 28 bytes of IP and UDP headers.
+ */
+export function mtu(bytes: number): Fault {
+  return Fault.fromPartial({ kind: { $case: 'mtu', value: BigInt(bytes) } });
+}
+
 /** Returns a fault that delays each packet that the given nodes send or receive by `ms` milliseconds. */
 export function slow(ms: number, ...nodes: readonly NodeSelector[]): Fault {
   return Fault.fromPartial({

@@ -227,6 +227,8 @@ class FaultKind(_StrEnum):
     """Loss of all packets, for example in a partition."""
     SLOW = "slow"
     """Slow packet processing at a node."""
+    MTU = "mtu"
+    """Loss of the packets that exceed a size."""
 
 
 class DeliveryStatus(_StrEnum):

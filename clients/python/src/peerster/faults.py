@@ -107,6 +107,16 @@ def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Node
     return pb.Fault(bandwidth=kind, selection=to.links_at(at))
 
 
+def mtu(size: int, *, at: Nodes | None = None) -> pb.Fault:
+    """Returns a fault that drops large packets, like a path that drops IP fragments.
+
+    Args:
+        size: Size of the largest packet that passes, in bytes, including 28 bytes of IP and UDP headers.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
+    return pb.Fault(mtu=size, selection=to.links_at(at))
+
+
 def partition(*groups: Nodes, one_way: bool = False) -> pb.Fault:
     """Returns a fault that drops all packets between different groups of nodes.
 

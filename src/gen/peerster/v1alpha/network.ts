@@ -930,6 +930,12 @@ export interface Fault {
     | //
     /** Slows down packet processing on the selected nodes. */
     { $case: "slow"; value: SlowFault }
+    | //
+    /**
+     * Drops each datagram that exceeds this many bytes, including 28 bytes of IP and UDP headers, like a path that drops
+     * IP fragments. The minimum is 68.
+     */
+    { $case: "mtu"; value: bigint }
     | undefined;
   /**
    * Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
@@ -3990,6 +3996,12 @@ export const Fault: MessageFns<Fault> = {
       case "slow":
         SlowFault.encode(message.kind.value, writer.uint32(82).fork()).join();
         break;
+      case "mtu":
+        if (BigInt.asUintN(64, message.kind.value) !== message.kind.value) {
+          throw new globalThis.Error("value provided for field message.kind.value of type uint64 too large");
+        }
+        writer.uint32(104).uint64(message.kind.value);
+        break;
     }
     if (message.duration !== undefined) {
       Duration.encode(message.duration, writer.uint32(90).fork()).join();
@@ -4093,6 +4105,14 @@ export const Fault: MessageFns<Fault> = {
             message.kind = { $case: "slow", value: SlowFault.decode(reader, reader.uint32()) };
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.kind = { $case: "mtu", value: reader.uint64() as bigint };
+            continue;
+          }
           case 11: {
             if (tag !== 90) {
               break;
@@ -4145,6 +4165,8 @@ export const Fault: MessageFns<Fault> = {
         ? { $case: "linkFailure", value: LinkFailureFault.fromJSON(object.link_failure) }
         : isSet(object.slow)
         ? { $case: "slow", value: SlowFault.fromJSON(object.slow) }
+        : isSet(object.mtu)
+        ? { $case: "mtu", value: BigInt(object.mtu) }
         : undefined,
       duration: isSet(object.duration) ? Duration.fromJSON(object.duration) : undefined,
       description: isSet(object.description) ? globalThis.String(object.description) : "",
@@ -4175,6 +4197,8 @@ export const Fault: MessageFns<Fault> = {
       obj.linkFailure = LinkFailureFault.toJSON(message.kind.value);
     } else if (message.kind?.$case === "slow") {
       obj.slow = SlowFault.toJSON(message.kind.value);
+    } else if (message.kind?.$case === "mtu") {
+      obj.mtu = message.kind.value.toString();
     }
     if (message.duration !== undefined) {
       obj.duration = Duration.toJSON(message.duration);
@@ -4240,6 +4264,12 @@ export const Fault: MessageFns<Fault> = {
       case "slow": {
         if (object.kind?.value !== undefined && object.kind?.value !== null) {
           message.kind = { $case: "slow", value: SlowFault.fromPartial(object.kind.value) };
+        }
+        break;
+      }
+      case "mtu": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "mtu", value: BigInt(object.kind.value) };
         }
         break;
       }

@@ -1,4 +1,4 @@
-// Link faults: packet loss, delay, bandwidth limits, duplication, corruption and link failures.
+// Link faults: packet loss, size limits, delay, bandwidth limits, duplication, corruption and link failures.
 //
 // `FAULT_KINDS` is the single definition of each kind of fault: its parameters with their units, defaults and bounds,
 // its effect on datagrams, and its description. Network files, the API, the command line, sweeps, the shrinker and the
@@ -9,6 +9,7 @@
 // with a single parameter is written as just that value, for example `loss: 20%`.
 
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { IP_UDP_HEADER_BYTES } from '../../../core/protocol/limits.js';
 import {
   type DefinedFieldValues,
   describeRangeIfViolated,
@@ -168,6 +169,20 @@ export const FAULT_KINDS = {
       return bad * lossWhenBad + (1 - bad) * lossWhenGood;
     },
     simpler: () => ['linkFailure'],
+  }),
+  mtu: withParameters({
+    fields: {
+      bytes: {
+        unit: 'bytes',
+        description: 'Size of the largest IP packet that a link carries, including 28 bytes of IP and UDP headers.',
+        // Every IPv4 link must carry packets of this size (RFC 791).
+        min: 68,
+      },
+    },
+    description:
+      'Drops packets that exceed the given size, including 28 bytes of IP and UDP headers, like a path that drops IP fragments.',
+    effect: ({ bytes }) => ({ rule: (_from, _to, size) => (size + IP_UDP_HEADER_BYTES > bytes ? DROP : PASS) }),
+    describe: ({ bytes }) => `MTU of ${bytes} bytes`,
   }),
   slow: withParameters({
     fields: {

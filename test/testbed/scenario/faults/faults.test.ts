@@ -140,6 +140,11 @@ describe('ActiveFaults', () => {
     expect([1, 2, 3].map(() => active.transitTime(0, 1, PAYLOAD_BYTES, 0))).toEqual([110, 210, 310]);
   });
 
+  test('an MTU fault drops exactly the datagrams that exceed it together with their IP and UDP headers', () => {
+    const active = faults(everywhere({ kind: 'mtu', bytes: 1_280 }));
+    expect([0, 1_252, 1_253].map((bytes) => active.transitTime(0, 1, bytes, 0))).toEqual([0, 0, DROP]);
+  });
+
   test('an empty queue accepts a datagram that is larger than the queue size', () => {
     const active = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 50 }));
     expect([0, 0, 100].map((at) => active.transitTime(0, 1, PAYLOAD_BYTES, at))).toEqual([100, DROP, 100]);

@@ -887,6 +887,7 @@ class Fault(google.protobuf.message.Message):
     BANDWIDTH_FIELD_NUMBER: builtins.int
     LINK_FAILURE_FIELD_NUMBER: builtins.int
     SLOW_FIELD_NUMBER: builtins.int
+    MTU_FIELD_NUMBER: builtins.int
     DURATION_FIELD_NUMBER: builtins.int
     DESCRIPTION_FIELD_NUMBER: builtins.int
     id: builtins.str
@@ -897,6 +898,10 @@ class Fault(google.protobuf.message.Message):
     """Delivers each datagram twice with this probability, from 0 to 1."""
     corruption: builtins.float
     """Flips one bit in each datagram with this probability, from 0 to 1."""
+    mtu: builtins.int
+    """Drops each datagram that exceeds this many bytes, including 28 bytes of IP and UDP headers, like a path that drops
+    IP fragments. The minimum is 68.
+    """
     description: builtins.str
     """Output only. A human-readable summary of the fault, for example "loss of 20% on all links"."""
     @property
@@ -944,12 +949,13 @@ class Fault(google.protobuf.message.Message):
         bandwidth: global___BandwidthFault | None = ...,
         link_failure: global___LinkFailureFault | None = ...,
         slow: global___SlowFault | None = ...,
+        mtu: builtins.int = ...,
         duration: google.protobuf.duration_pb2.Duration | None = ...,
         description: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "description", b"description", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["kind", b"kind"]) -> typing.Literal["loss", "burst_loss", "delay", "duplication", "corruption", "bandwidth", "link_failure", "slow"] | None: ...
+    def HasField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "mtu", b"mtu", "selection", b"selection", "slow", b"slow"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "description", b"description", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "mtu", b"mtu", "selection", b"selection", "slow", b"slow"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["kind", b"kind"]) -> typing.Literal["loss", "burst_loss", "delay", "duplication", "corruption", "bandwidth", "link_failure", "slow", "mtu"] | None: ...
 
 global___Fault = Fault
 
