@@ -9,6 +9,7 @@
 
 export {
   faults,
+  GapReason,
   MessageKind,
   Network,
   NetworkEngine,

@@ -45,6 +45,7 @@ function response(index: number): WatchRumorsResponse {
     destination: '',
     resumeToken: createResumeToken(index + 1),
     node: '',
+    gap: undefined,
   };
   return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: createResumeToken(index + 1) };
 }

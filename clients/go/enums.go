@@ -41,6 +41,17 @@ const (
 	MessageSimple = pb.MessageKind_MESSAGE_KIND_SIMPLE
 	// MessagePrivate is a message that is routed to one destination.
 	MessagePrivate = pb.MessageKind_MESSAGE_KIND_PRIVATE
+	// MessageGap reports rumors that the node has skipped and will never deliver. The Gap field contains their IDs.
+	// A filter for MessageRumor also matches gaps.
+	MessageGap = pb.MessageKind_MESSAGE_KIND_GAP
+)
+
+// Reasons for skipping rumors, for the Reason field of a Gap.
+const (
+	// GapUnavailable means that no reachable neighbor had the rumors any more.
+	GapUnavailable = pb.GapReason_GAP_REASON_UNAVAILABLE
+	// GapDeclined means that the node did not request the rumors because of its joinHistory setting.
+	GapDeclined = pb.GapReason_GAP_REASON_DECLINED
 )
 
 // Outcomes of a run. See docs/concepts/outcomes.md.

@@ -413,7 +413,9 @@ func (n *Network) CheckDelivery(ctx context.Context, texts []string) (failures [
 			if err != nil {
 				return nil, err
 			}
-			delivered = append(delivered, message.Text)
+			if message.Gap == nil {
+				delivered = append(delivered, message.Text)
+			}
 		}
 		if missing := subtract(texts, delivered); len(missing) > 0 {
 			failures = append(failures, node.Name()+" is missing "+strings.Join(missing, ", "))

@@ -327,10 +327,18 @@ func (s *dedup) markSeen(entries []*pb.VersionVectorEntry) {
 
 // add records a message and reports whether it is new.
 func (s *dedup) add(message *pb.NodeMessage) bool {
-	if message.Kind != pb.MessageKind_MESSAGE_KIND_RUMOR {
+	if message.Kind != MessageRumor && message.Kind != MessageGap {
 		return true
 	}
 	key := vectorKey{message.Node, message.Origin, message.GetEpoch()}
+	if gap := message.Gap; gap != nil {
+		// Report only the IDs that earlier logs have not covered.
+		if gap.FirstId <= s.earlier[key] {
+			gap.FirstId = s.earlier[key] + 1
+		}
+		s.record(key, gap.LastId)
+		return gap.FirstId <= gap.LastId
+	}
 	// A message that the node itself published after a restart is new, even if the node reused an ID.
 	isOwn := message.ReceivedFrom == ""
 	if !isOwn {

@@ -9,7 +9,7 @@ import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import type { LogEntry, LogEntryKind, MessageLog } from '../core/rumors/log.js';
+import { gapOf, type LogEntry, type LogEntryKind, type MessageLog, type SkippedRange } from '../core/rumors/log.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
@@ -81,14 +81,16 @@ export interface SearchOptions {
 export interface Message {
   /** Position in the log, starting at 1. */
   readonly offset: number;
-  /** Whether the message is a rumor, a simple message or a private message. */
+  /** Whether the entry is a rumor, a simple message, a private message or a gap. */
   readonly kind: LogEntryKind;
   /** Name of the node that published the message. */
   readonly origin: string;
-  /** The origin's sequential ID, starting at 1. Zero for simple and private messages. */
+  /** The origin's sequential ID, starting at 1. Zero for simple and private messages. The last ID of a gap. */
   readonly id: number;
-  /** The payload. */
+  /** The payload. Empty for a gap. */
   readonly text: string;
+  /** The rumors of `origin` that the node has skipped and will never deliver. Set only if `kind` is `gap`. */
+  readonly gap: SkippedRange | undefined;
   /** Name of the destination node of a private message. Undefined for other kinds. */
   readonly destination: string | undefined;
   /** `ip:port` of the peer that first delivered the message. Undefined if this node published it. */
@@ -398,13 +400,16 @@ export class EmbeddedNode implements AsyncDisposable {
     return withPublicErrors(() => this.toMessage(log.at(position), position));
   }
 
-  private toMessage({ kind, origin, id, text, destination, receivedFrom, at }: LogEntry, position: number): Message {
+  private toMessage(entry: LogEntry, position: number): Message {
+    const { kind, origin, id, text, destination, receivedFrom, at } = entry;
+    const gap = gapOf(entry);
     return {
       offset: position + 1,
       kind,
       origin,
       id,
-      text,
+      text: gap === undefined ? text : '',
+      gap,
       destination,
       receivedFrom: receivedFrom && formatAddress(receivedFrom),
       time: new Date(this.udp.wallTime(at)),

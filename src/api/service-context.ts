@@ -51,7 +51,7 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   /** Converts the log entry at `position` to a NodeMessage. */
   readonly messageAt = (position: number): NodeMessage => {
     const entry = this.log.at(position);
-    const epoch = entry.kind === 'rumor' ? this.epochOf?.(entry.origin, entry.id) : undefined;
+    const epoch = entry.kind === 'rumor' || entry.kind === 'gap' ? this.epochOf?.(entry.origin, entry.id) : undefined;
     return toMessage(entry, position, this.wallTime, this.resumeTokenAt(position + 1), epoch);
   };
 

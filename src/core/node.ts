@@ -30,7 +30,7 @@ import type { Neighbor } from './peers/neighbor.js';
 import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
-import type { DropReason, EventKind, NodeEvent } from './protocol/events.js';
+import type { DropReason, EventKind, GapReason, NodeEvent } from './protocol/events.js';
 import { LIMITS, type LimitName } from './protocol/limits.js';
 import { memoryLimits } from './protocol/memory-limits.js';
 import {
@@ -432,6 +432,19 @@ export class Node {
     this.parts.rumors.remove(origin);
   }
 
+  /**
+   * Gives up on an origin's missing rumors below `nextId`, and records the gap in the log. The skipped rumors are never
+   * delivered, even if they arrive later. Does nothing if no such rumor is missing.
+   *
+   * @param from The peer whose packet led to the decision, if any.
+   */
+  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer | undefined): void {
+    if (nextId <= origin.nextId) return;
+    this.parts.rumors.skip(origin, nextId, reason, from);
+    // Buffered rumors have not been verified. The verifier takes them from the buffer when their predecessor arrives.
+    if (this.signer === undefined) this.receiver.releaseBuffered(origin.name);
+  }
+
   /** The reliable-delivery layer beneath the dissemination strategy. */
   get delivery(): Delivery {
     return this.strategy.delivery;
@@ -655,7 +668,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
     this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.capabilitiesOf);
-    this.rumors = new RumorStore(this, this.peers, memoryLimits(options.memory), takesAnyOrder);
+    this.rumors = new RumorStore(this, this.peers, memoryLimits(options.memory, options.settings), takesAnyOrder);
     const { extensions, signatures } = options.settings;
     this.vector = new LocalVersionVector(
       this.rumors,

@@ -8,6 +8,7 @@ const DISK_FAULTS = {
   syncLatency: { min: 1, max: 20 },
   powerLoss: 0.5,
   bitFlips: 0,
+  retentionSize: Number.POSITIVE_INFINITY,
   syncErrors: 0.01,
   capacity: 2_000,
 };

@@ -67,6 +67,8 @@ const (
 	MessageKind_MESSAGE_KIND_SIMPLE MessageKind = 2
 	// A private message, which is routed to a single destination.
 	MessageKind_MESSAGE_KIND_PRIVATE MessageKind = 3
+	// Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`.
+	MessageKind_MESSAGE_KIND_GAP MessageKind = 4
 )
 
 // Enum value maps for MessageKind.
@@ -76,12 +78,14 @@ var (
 		1: "MESSAGE_KIND_RUMOR",
 		2: "MESSAGE_KIND_SIMPLE",
 		3: "MESSAGE_KIND_PRIVATE",
+		4: "MESSAGE_KIND_GAP",
 	}
 	MessageKind_value = map[string]int32{
 		"MESSAGE_KIND_UNSPECIFIED": 0,
 		"MESSAGE_KIND_RUMOR":       1,
 		"MESSAGE_KIND_SIMPLE":      2,
 		"MESSAGE_KIND_PRIVATE":     3,
+		"MESSAGE_KIND_GAP":         4,
 	}
 )
 
@@ -110,6 +114,59 @@ func (x MessageKind) Number() protoreflect.EnumNumber {
 // Deprecated: Use MessageKind.Descriptor instead.
 func (MessageKind) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{0}
+}
+
+// The reason why a node skipped rumors.
+type GapReason int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	GapReason_GAP_REASON_UNSPECIFIED GapReason = 0
+	// No reachable neighbor had the rumors any more.
+	GapReason_GAP_REASON_UNAVAILABLE GapReason = 1
+	// The node did not request the rumors because of its `joinHistory` setting.
+	GapReason_GAP_REASON_DECLINED GapReason = 2
+)
+
+// Enum value maps for GapReason.
+var (
+	GapReason_name = map[int32]string{
+		0: "GAP_REASON_UNSPECIFIED",
+		1: "GAP_REASON_UNAVAILABLE",
+		2: "GAP_REASON_DECLINED",
+	}
+	GapReason_value = map[string]int32{
+		"GAP_REASON_UNSPECIFIED": 0,
+		"GAP_REASON_UNAVAILABLE": 1,
+		"GAP_REASON_DECLINED":    2,
+	}
+)
+
+func (x GapReason) Enum() *GapReason {
+	p := new(GapReason)
+	*p = x
+	return p
+}
+
+func (x GapReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GapReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1_node_proto_enumTypes[1].Descriptor()
+}
+
+func (GapReason) Type() protoreflect.EnumType {
+	return &file_peerster_v1_node_proto_enumTypes[1]
+}
+
+func (x GapReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GapReason.Descriptor instead.
+func (GapReason) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
 }
 
 // The durability guarantee that a node provides before it acknowledges a message.
@@ -150,11 +207,11 @@ func (x SyncMode) String() string {
 }
 
 func (SyncMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[1].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[2].Descriptor()
 }
 
 func (SyncMode) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[1]
+	return &file_peerster_v1_node_proto_enumTypes[2]
 }
 
 func (x SyncMode) Number() protoreflect.EnumNumber {
@@ -163,7 +220,7 @@ func (x SyncMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SyncMode.Descriptor instead.
 func (SyncMode) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
 }
 
 // The variant of the packet encoding that a peer uses.
@@ -207,11 +264,11 @@ func (x PeerDialect) String() string {
 }
 
 func (PeerDialect) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[2].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
 }
 
 func (PeerDialect) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[2]
+	return &file_peerster_v1_node_proto_enumTypes[3]
 }
 
 func (x PeerDialect) Number() protoreflect.EnumNumber {
@@ -220,7 +277,7 @@ func (x PeerDialect) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerDialect.Descriptor instead.
 func (PeerDialect) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
 }
 
 // Whether a peer responds. A node estimates this from its existing traffic and sends no probes.
@@ -264,11 +321,11 @@ func (x PeerReachability) String() string {
 }
 
 func (PeerReachability) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
 }
 
 func (PeerReachability) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[3]
+	return &file_peerster_v1_node_proto_enumTypes[4]
 }
 
 func (x PeerReachability) Number() protoreflect.EnumNumber {
@@ -277,7 +334,7 @@ func (x PeerReachability) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerReachability.Descriptor instead.
 func (PeerReachability) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
 // The reason why a file search ended.
@@ -322,11 +379,11 @@ func (x SearchEndReason) String() string {
 }
 
 func (SearchEndReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
 }
 
 func (SearchEndReason) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[4]
+	return &file_peerster_v1_node_proto_enumTypes[5]
 }
 
 func (x SearchEndReason) Number() protoreflect.EnumNumber {
@@ -335,7 +392,7 @@ func (x SearchEndReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SearchEndReason.Descriptor instead.
 func (SearchEndReason) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
 }
 
 // The type of a protocol event in a node's trace.
@@ -393,6 +450,8 @@ const (
 	// route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
 	// the node gives up on a private message.
 	EventKind_EVENT_KIND_ROUTE_REPAIR EventKind = 23
+	// The node skipped rumors of `origin`. `gap` contains the IDs and the reason.
+	EventKind_EVENT_KIND_GAP EventKind = 24
 )
 
 // Enum value maps for EventKind.
@@ -422,6 +481,7 @@ var (
 		21: "EVENT_KIND_NAME_CONFLICT",
 		22: "EVENT_KIND_FORKED",
 		23: "EVENT_KIND_ROUTE_REPAIR",
+		24: "EVENT_KIND_GAP",
 	}
 	EventKind_value = map[string]int32{
 		"EVENT_KIND_UNSPECIFIED":     0,
@@ -448,6 +508,7 @@ var (
 		"EVENT_KIND_NAME_CONFLICT":   21,
 		"EVENT_KIND_FORKED":          22,
 		"EVENT_KIND_ROUTE_REPAIR":    23,
+		"EVENT_KIND_GAP":             24,
 	}
 )
 
@@ -462,11 +523,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[6].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[5]
+	return &file_peerster_v1_node_proto_enumTypes[6]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -475,20 +536,89 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+}
+
+// A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+// belong to route rumors, which have no payload.
+type Gap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first skipped ID.
+	FirstId uint32 `protobuf:"varint,1,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
+	// The last skipped ID. The origin's next message has a higher ID.
+	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
+	// The reason why the rumors were skipped.
+	Reason        GapReason `protobuf:"varint,3,opt,name=reason,proto3,enum=peerster.v1.GapReason" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Gap) Reset() {
+	*x = Gap{}
+	mi := &file_peerster_v1_node_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Gap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Gap) ProtoMessage() {}
+
+func (x *Gap) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Gap.ProtoReflect.Descriptor instead.
+func (*Gap) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *Gap) GetFirstId() uint32 {
+	if x != nil {
+		return x.FirstId
+	}
+	return 0
+}
+
+func (x *Gap) GetLastId() uint32 {
+	if x != nil {
+		return x.LastId
+	}
+	return 0
+}
+
+func (x *Gap) GetReason() GapReason {
+	if x != nil {
+		return x.Reason
+	}
+	return GapReason_GAP_REASON_UNSPECIFIED
 }
 
 // A message that a node has accepted into its log.
 type NodeMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The type of the message: rumor, simple or private.
+	// The type of the message: rumor, simple, private or gap.
 	Kind MessageKind `protobuf:"varint,1,opt,name=kind,proto3,enum=peerster.v1.MessageKind" json:"kind,omitempty"`
 	// The name of the node that published the message.
 	Origin string `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
 	// The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages.
+	// For a gap, this is the last skipped ID.
 	Id uint32 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
-	// The message payload. Route rumors have no payload and do not appear in the log.
+	// The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log.
 	Text string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	// The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
+	// a message, and precedes the origin's later messages in the log.
+	Gap *Gap `protobuf:"bytes,20,opt,name=gap,proto3" json:"gap,omitempty"`
 	// The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message.
 	ReceivedFrom string `protobuf:"bytes,5,opt,name=received_from,json=receivedFrom,proto3" json:"received_from,omitempty"`
 	// The time at which this node accepted the message.
@@ -513,7 +643,7 @@ type NodeMessage struct {
 
 func (x *NodeMessage) Reset() {
 	*x = NodeMessage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[0]
+	mi := &file_peerster_v1_node_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -525,7 +655,7 @@ func (x *NodeMessage) String() string {
 func (*NodeMessage) ProtoMessage() {}
 
 func (x *NodeMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[0]
+	mi := &file_peerster_v1_node_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -538,7 +668,7 @@ func (x *NodeMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeMessage.ProtoReflect.Descriptor instead.
 func (*NodeMessage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{0}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *NodeMessage) GetKind() MessageKind {
@@ -567,6 +697,13 @@ func (x *NodeMessage) GetText() string {
 		return x.Text
 	}
 	return ""
+}
+
+func (x *NodeMessage) GetGap() *Gap {
+	if x != nil {
+		return x.Gap
+	}
+	return nil
 }
 
 func (x *NodeMessage) GetReceivedFrom() string {
@@ -635,7 +772,7 @@ type VersionVectorEntry struct {
 
 func (x *VersionVectorEntry) Reset() {
 	*x = VersionVectorEntry{}
-	mi := &file_peerster_v1_node_proto_msgTypes[1]
+	mi := &file_peerster_v1_node_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -647,7 +784,7 @@ func (x *VersionVectorEntry) String() string {
 func (*VersionVectorEntry) ProtoMessage() {}
 
 func (x *VersionVectorEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[1]
+	mi := &file_peerster_v1_node_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -660,7 +797,7 @@ func (x *VersionVectorEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionVectorEntry.ProtoReflect.Descriptor instead.
 func (*VersionVectorEntry) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *VersionVectorEntry) GetOrigin() string {
@@ -704,7 +841,7 @@ type PacketCount struct {
 
 func (x *PacketCount) Reset() {
 	*x = PacketCount{}
-	mi := &file_peerster_v1_node_proto_msgTypes[2]
+	mi := &file_peerster_v1_node_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -716,7 +853,7 @@ func (x *PacketCount) String() string {
 func (*PacketCount) ProtoMessage() {}
 
 func (x *PacketCount) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[2]
+	mi := &file_peerster_v1_node_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -729,7 +866,7 @@ func (x *PacketCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketCount.ProtoReflect.Descriptor instead.
 func (*PacketCount) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PacketCount) GetKind() string {
@@ -781,7 +918,7 @@ type DropCount struct {
 
 func (x *DropCount) Reset() {
 	*x = DropCount{}
-	mi := &file_peerster_v1_node_proto_msgTypes[3]
+	mi := &file_peerster_v1_node_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +930,7 @@ func (x *DropCount) String() string {
 func (*DropCount) ProtoMessage() {}
 
 func (x *DropCount) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[3]
+	mi := &file_peerster_v1_node_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +943,7 @@ func (x *DropCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropCount.ProtoReflect.Descriptor instead.
 func (*DropCount) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *DropCount) GetReason() string {
@@ -841,7 +978,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_peerster_v1_node_proto_msgTypes[4]
+	mi := &file_peerster_v1_node_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +990,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[4]
+	mi := &file_peerster_v1_node_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +1003,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Counters) GetPackets() []*PacketCount {
@@ -912,7 +1049,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_peerster_v1_node_proto_msgTypes[5]
+	mi := &file_peerster_v1_node_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -924,7 +1061,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[5]
+	mi := &file_peerster_v1_node_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -937,7 +1074,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Setting) GetName() string {
@@ -970,7 +1107,7 @@ type GetNodeRequest struct {
 
 func (x *GetNodeRequest) Reset() {
 	*x = GetNodeRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[6]
+	mi := &file_peerster_v1_node_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +1119,7 @@ func (x *GetNodeRequest) String() string {
 func (*GetNodeRequest) ProtoMessage() {}
 
 func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[6]
+	mi := &file_peerster_v1_node_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +1132,7 @@ func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
 }
 
 // Response message for NodeService.GetNode.
@@ -1009,7 +1146,7 @@ type GetNodeResponse struct {
 
 func (x *GetNodeResponse) Reset() {
 	*x = GetNodeResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[7]
+	mi := &file_peerster_v1_node_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1021,7 +1158,7 @@ func (x *GetNodeResponse) String() string {
 func (*GetNodeResponse) ProtoMessage() {}
 
 func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[7]
+	mi := &file_peerster_v1_node_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1034,7 +1171,7 @@ func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeResponse.ProtoReflect.Descriptor instead.
 func (*GetNodeResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetNodeResponse) GetNode() *Node {
@@ -1085,7 +1222,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_peerster_v1_node_proto_msgTypes[8]
+	mi := &file_peerster_v1_node_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1234,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[8]
+	mi := &file_peerster_v1_node_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1247,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Node) GetName() string {
@@ -1225,7 +1362,7 @@ type Signing struct {
 
 func (x *Signing) Reset() {
 	*x = Signing{}
-	mi := &file_peerster_v1_node_proto_msgTypes[9]
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1237,7 +1374,7 @@ func (x *Signing) String() string {
 func (*Signing) ProtoMessage() {}
 
 func (x *Signing) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[9]
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1250,7 +1387,7 @@ func (x *Signing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signing.ProtoReflect.Descriptor instead.
 func (*Signing) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{9}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Signing) GetPublicKey() string {
@@ -1281,7 +1418,7 @@ type NodeStorage struct {
 
 func (x *NodeStorage) Reset() {
 	*x = NodeStorage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1430,7 @@ func (x *NodeStorage) String() string {
 func (*NodeStorage) ProtoMessage() {}
 
 func (x *NodeStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1443,7 @@ func (x *NodeStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStorage.ProtoReflect.Descriptor instead.
 func (*NodeStorage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NodeStorage) GetDataDirectory() string {
@@ -1346,7 +1483,7 @@ type SendMessageRequest struct {
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1495,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1508,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SendMessageRequest) GetText() string {
@@ -1424,7 +1561,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1436,7 +1573,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1449,7 +1586,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SendMessageResponse) GetOrigin() string {
@@ -1493,7 +1630,7 @@ type BatchSendMessagesRequest struct {
 
 func (x *BatchSendMessagesRequest) Reset() {
 	*x = BatchSendMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1642,7 @@ func (x *BatchSendMessagesRequest) String() string {
 func (*BatchSendMessagesRequest) ProtoMessage() {}
 
 func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1655,7 @@ func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BatchSendMessagesRequest) GetTexts() []string {
@@ -1566,7 +1703,7 @@ type BatchSendMessagesResponse struct {
 
 func (x *BatchSendMessagesResponse) Reset() {
 	*x = BatchSendMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1715,7 @@ func (x *BatchSendMessagesResponse) String() string {
 func (*BatchSendMessagesResponse) ProtoMessage() {}
 
 func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1728,7 @@ func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchSendMessagesResponse) GetOrigin() string {
@@ -1627,7 +1764,8 @@ type MessageFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Optional. Matches only messages that were published by the node with this name.
 	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// Optional. Matches only messages of this type.
+	// Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+	// cannot miss any unnoticed.
 	Kind MessageKind `protobuf:"varint,2,opt,name=kind,proto3,enum=peerster.v1.MessageKind" json:"kind,omitempty"`
 	// Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
 	// `kind` must be unset or MESSAGE_KIND_PRIVATE.
@@ -1638,7 +1776,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1788,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1801,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MessageFilter) GetOrigin() string {
@@ -1710,7 +1848,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1860,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1873,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListMessagesRequest) GetPageSize() int32 {
@@ -1793,7 +1931,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1805,7 +1943,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1818,7 +1956,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
@@ -1872,7 +2010,7 @@ type WatchRumorsRequest struct {
 
 func (x *WatchRumorsRequest) Reset() {
 	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1884,7 +2022,7 @@ func (x *WatchRumorsRequest) String() string {
 func (*WatchRumorsRequest) ProtoMessage() {}
 
 func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1897,7 +2035,7 @@ func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
 func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchRumorsRequest) GetResumeToken() string {
@@ -1954,7 +2092,7 @@ type WatchRumorsResponse struct {
 
 func (x *WatchRumorsResponse) Reset() {
 	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1966,7 +2104,7 @@ func (x *WatchRumorsResponse) String() string {
 func (*WatchRumorsResponse) ProtoMessage() {}
 
 func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1979,7 +2117,7 @@ func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
 func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
@@ -2064,7 +2202,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2214,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2227,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Subscribed) GetLogReset() bool {
@@ -2118,7 +2256,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2268,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2281,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -2162,7 +2300,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2312,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2325,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 // Request message for NodeService.AddPeer.
@@ -2201,7 +2339,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2351,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2364,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -2247,7 +2385,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2259,7 +2397,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2272,7 +2410,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -2293,7 +2431,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2443,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2456,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -2337,7 +2475,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2487,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2500,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 // Request message for NodeService.ListPeers.
@@ -2379,7 +2517,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2391,7 +2529,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2404,7 +2542,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -2434,7 +2572,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2446,7 +2584,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2459,7 +2597,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -2498,7 +2636,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2648,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2661,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Peer) GetAddress() string {
@@ -2587,7 +2725,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2599,7 +2737,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2612,7 +2750,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -2653,7 +2791,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2803,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +2816,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -2752,7 +2890,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2764,7 +2902,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2777,7 +2915,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -2806,7 +2944,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2818,7 +2956,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2831,7 +2969,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -2883,7 +3021,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2895,7 +3033,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2908,7 +3046,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -2936,7 +3074,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3086,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3099,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -2980,7 +3118,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3130,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3143,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -3022,7 +3160,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3034,7 +3172,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3047,7 +3185,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -3077,7 +3215,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3227,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3240,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -3128,7 +3266,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3140,7 +3278,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3153,7 +3291,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -3165,7 +3303,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3177,7 +3315,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3190,7 +3328,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 // An entry in a node's routing table.
@@ -3209,7 +3347,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3221,7 +3359,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3372,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Route) GetDestination() string {
@@ -3276,7 +3414,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3288,7 +3426,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3301,7 +3439,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -3376,7 +3514,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3388,7 +3526,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3401,7 +3539,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -3431,7 +3569,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3443,7 +3581,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3456,7 +3594,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *NodeFile) GetName() string {
@@ -3508,7 +3646,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3520,7 +3658,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3533,7 +3671,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -3563,7 +3701,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3575,7 +3713,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3588,7 +3726,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -3621,7 +3759,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3771,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3784,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -3687,7 +3825,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3699,7 +3837,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3712,7 +3850,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -3785,7 +3923,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3797,7 +3935,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3810,7 +3948,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -3839,7 +3977,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +3989,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +4002,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -3917,7 +4055,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +4067,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4080,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -3977,7 +4115,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4127,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4140,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -4023,7 +4161,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4035,7 +4173,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4048,7 +4186,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -4069,7 +4207,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4219,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4232,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -4113,7 +4251,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4125,7 +4263,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4138,7 +4276,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -4150,7 +4288,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4162,7 +4300,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4313,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -4189,7 +4327,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4201,7 +4339,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4214,7 +4352,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4238,7 +4376,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4250,7 +4388,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4263,7 +4401,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -4291,7 +4429,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4303,7 +4441,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4316,7 +4454,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4337,7 +4475,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4349,7 +4487,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4362,7 +4500,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -4389,7 +4527,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4401,7 +4539,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4414,7 +4552,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -4490,6 +4628,8 @@ type TraceEvent struct {
 	Origin string `protobuf:"bytes,4,opt,name=origin,proto3" json:"origin,omitempty"`
 	// The rumor ID, or 0 if the event does not involve a rumor.
 	Id uint32 `protobuf:"varint,5,opt,name=id,proto3" json:"id,omitempty"`
+	// The skipped rumors. Set for EVENT_KIND_GAP.
+	Gap *Gap `protobuf:"bytes,30,opt,name=gap,proto3" json:"gap,omitempty"`
 	// The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message.
 	Text string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
 	// True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED.
@@ -4524,7 +4664,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4536,7 +4676,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4549,7 +4689,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -4585,6 +4725,13 @@ func (x *TraceEvent) GetId() uint32 {
 		return x.Id
 	}
 	return 0
+}
+
+func (x *TraceEvent) GetGap() *Gap {
+	if x != nil {
+		return x.Gap
+	}
+	return nil
 }
 
 func (x *TraceEvent) GetText() string {
@@ -4694,7 +4841,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +4853,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +4866,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 // Response message for NodeService.Shutdown.
@@ -4731,7 +4878,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4743,7 +4890,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4756,19 +4903,24 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
 
 const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xef\x02\n" +
+	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"i\n" +
+	"\x03Gap\x12\x19\n" +
+	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
+	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\x93\x03\n" +
 	"\vNodeMessage\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\rR\x02id\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\x12#\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\"\n" +
+	"\x03gap\x18\x14 \x01(\v2\x10.peerster.v1.GapR\x03gap\x12#\n" +
 	"\rreceived_from\x18\x05 \x01(\tR\freceivedFrom\x12;\n" +
 	"\vaccept_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"acceptTime\x12\x16\n" +
@@ -5020,14 +5172,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"subscribed\x12/\n" +
 	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12.\n" +
 	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCountB\t\n" +
-	"\apayload\"\x8e\x05\n" +
+	"\apayload\"\xb2\x05\n" +
 	"\n" +
 	"TraceEvent\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.peerster.v1.EventKindR\x04kind\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x16\n" +
 	"\x06origin\x18\x04 \x01(\tR\x06origin\x12\x0e\n" +
-	"\x02id\x18\x05 \x01(\rR\x02id\x12\x12\n" +
+	"\x02id\x18\x05 \x01(\rR\x02id\x12\"\n" +
+	"\x03gap\x18\x1e \x01(\v2\x10.peerster.v1.GapR\x03gap\x12\x12\n" +
 	"\x04text\x18\x06 \x01(\tR\x04text\x12\x1a\n" +
 	"\baccepted\x18\a \x01(\bR\baccepted\x12\x14\n" +
 	"\x05heads\x18\b \x01(\bR\x05heads\x12F\n" +
@@ -5045,12 +5198,17 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\tsearch_id\x18\x12 \x01(\rR\bsearchId\x12H\n" +
 	"\x11search_end_reason\x18\x13 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x0fsearchEndReason\"\x11\n" +
 	"\x0fShutdownRequest\"\x12\n" +
-	"\x10ShutdownResponse*v\n" +
+	"\x10ShutdownResponse*\x8c\x01\n" +
 	"\vMessageKind\x12\x1c\n" +
 	"\x18MESSAGE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12MESSAGE_KIND_RUMOR\x10\x01\x12\x17\n" +
 	"\x13MESSAGE_KIND_SIMPLE\x10\x02\x12\x18\n" +
-	"\x14MESSAGE_KIND_PRIVATE\x10\x03*S\n" +
+	"\x14MESSAGE_KIND_PRIVATE\x10\x03\x12\x14\n" +
+	"\x10MESSAGE_KIND_GAP\x10\x04*\\\n" +
+	"\tGapReason\x12\x1a\n" +
+	"\x16GAP_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16GAP_REASON_UNAVAILABLE\x10\x01\x12\x17\n" +
+	"\x13GAP_REASON_DECLINED\x10\x02*S\n" +
 	"\bSyncMode\x12\x19\n" +
 	"\x15SYNC_MODE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10SYNC_MODE_ALWAYS\x10\x01\x12\x16\n" +
@@ -5069,7 +5227,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
 	"\x1bSEARCH_END_REASON_EXHAUSTED\x10\x02\x12\x1e\n" +
-	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xfe\x04\n" +
+	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\x92\x05\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11EVENT_KIND_CLIENT\x10\x01\x12\x15\n" +
@@ -5095,7 +5253,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x17EVENT_KIND_SEARCH_ENDED\x10\x14\x12\x1c\n" +
 	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
 	"\x11EVENT_KIND_FORKED\x10\x16\x12\x1b\n" +
-	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x172\xca\r\n" +
+	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
+	"\x0eEVENT_KIND_GAP\x10\x182\xca\r\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
@@ -5134,182 +5293,187 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 	return file_peerster_v1_node_proto_rawDescData
 }
 
-var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
-	(SyncMode)(0),                     // 1: peerster.v1.SyncMode
-	(PeerDialect)(0),                  // 2: peerster.v1.PeerDialect
-	(PeerReachability)(0),             // 3: peerster.v1.PeerReachability
-	(SearchEndReason)(0),              // 4: peerster.v1.SearchEndReason
-	(EventKind)(0),                    // 5: peerster.v1.EventKind
-	(*NodeMessage)(nil),               // 6: peerster.v1.NodeMessage
-	(*VersionVectorEntry)(nil),        // 7: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),               // 8: peerster.v1.PacketCount
-	(*DropCount)(nil),                 // 9: peerster.v1.DropCount
-	(*Counters)(nil),                  // 10: peerster.v1.Counters
-	(*Setting)(nil),                   // 11: peerster.v1.Setting
-	(*GetNodeRequest)(nil),            // 12: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),           // 13: peerster.v1.GetNodeResponse
-	(*Node)(nil),                      // 14: peerster.v1.Node
-	(*Signing)(nil),                   // 15: peerster.v1.Signing
-	(*NodeStorage)(nil),               // 16: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),        // 17: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),       // 18: peerster.v1.SendMessageResponse
-	(*BatchSendMessagesRequest)(nil),  // 19: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil), // 20: peerster.v1.BatchSendMessagesResponse
-	(*MessageFilter)(nil),             // 21: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),       // 22: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 23: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),        // 24: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),       // 25: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),                // 26: peerster.v1.Subscribed
-	(*MessageBatch)(nil),              // 27: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),             // 28: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 29: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 30: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 31: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 32: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 33: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 34: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 35: peerster.v1.Peer
-	(*SearchFilesRequest)(nil),        // 36: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 37: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 38: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 39: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 40: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 41: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 42: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 43: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 44: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 45: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 46: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 47: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 48: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 49: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 50: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 51: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 52: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 53: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 54: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 55: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 56: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 57: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 58: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 59: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 60: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 61: peerster.v1.CancelDownloadResponse
-	(*GetVersionVectorRequest)(nil),   // 62: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 63: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 64: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 65: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 66: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 67: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 68: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 69: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 70: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),     // 71: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 72: google.protobuf.Duration
+	(GapReason)(0),                    // 1: peerster.v1.GapReason
+	(SyncMode)(0),                     // 2: peerster.v1.SyncMode
+	(PeerDialect)(0),                  // 3: peerster.v1.PeerDialect
+	(PeerReachability)(0),             // 4: peerster.v1.PeerReachability
+	(SearchEndReason)(0),              // 5: peerster.v1.SearchEndReason
+	(EventKind)(0),                    // 6: peerster.v1.EventKind
+	(*Gap)(nil),                       // 7: peerster.v1.Gap
+	(*NodeMessage)(nil),               // 8: peerster.v1.NodeMessage
+	(*VersionVectorEntry)(nil),        // 9: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),               // 10: peerster.v1.PacketCount
+	(*DropCount)(nil),                 // 11: peerster.v1.DropCount
+	(*Counters)(nil),                  // 12: peerster.v1.Counters
+	(*Setting)(nil),                   // 13: peerster.v1.Setting
+	(*GetNodeRequest)(nil),            // 14: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),           // 15: peerster.v1.GetNodeResponse
+	(*Node)(nil),                      // 16: peerster.v1.Node
+	(*Signing)(nil),                   // 17: peerster.v1.Signing
+	(*NodeStorage)(nil),               // 18: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),        // 19: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),       // 20: peerster.v1.SendMessageResponse
+	(*BatchSendMessagesRequest)(nil),  // 21: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil), // 22: peerster.v1.BatchSendMessagesResponse
+	(*MessageFilter)(nil),             // 23: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),       // 24: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 25: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),        // 26: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),       // 27: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),                // 28: peerster.v1.Subscribed
+	(*MessageBatch)(nil),              // 29: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),             // 30: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 31: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 32: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 33: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 34: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 35: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 36: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 37: peerster.v1.Peer
+	(*SearchFilesRequest)(nil),        // 38: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 39: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 40: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 41: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 42: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 43: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 44: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 45: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 46: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 47: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 48: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 49: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 50: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 51: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 52: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 53: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 54: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 55: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 56: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 57: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 58: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 59: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 60: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 61: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 62: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 63: peerster.v1.CancelDownloadResponse
+	(*GetVersionVectorRequest)(nil),   // 64: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 65: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 66: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 67: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 68: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 69: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 70: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 71: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 72: peerster.v1.ShutdownResponse
+	(*timestamppb.Timestamp)(nil),     // 73: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 74: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
-	0,  // 0: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
-	71, // 1: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
-	8,  // 2: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
-	9,  // 3: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
-	14, // 4: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
-	11, // 5: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	71, // 6: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
-	10, // 7: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	16, // 8: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	15, // 9: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
-	1,  // 10: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	72, // 11: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	72, // 12: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 13: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	21, // 14: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	72, // 15: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	6,  // 16: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	21, // 17: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	72, // 18: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	26, // 19: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	27, // 20: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	28, // 21: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	6,  // 22: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	35, // 23: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	35, // 24: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	71, // 25: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	2,  // 26: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	3,  // 27: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	38, // 28: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	39, // 29: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	40, // 30: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	4,  // 31: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	47, // 32: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	50, // 33: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	50, // 34: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	55, // 35: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	56, // 36: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	50, // 37: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	57, // 38: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	7,  // 39: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	7,  // 40: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	72, // 41: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	7,  // 42: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	5,  // 43: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	26, // 44: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	68, // 45: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	5,  // 46: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	71, // 47: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	7,  // 48: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	39, // 49: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	4,  // 50: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	12, // 51: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	17, // 52: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	19, // 53: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	22, // 54: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	24, // 55: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	29, // 56: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	31, // 57: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	33, // 58: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	36, // 59: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	41, // 60: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	43, // 61: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	45, // 62: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	48, // 63: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	51, // 64: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	53, // 65: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	58, // 66: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	60, // 67: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	62, // 68: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	64, // 69: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	66, // 70: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	69, // 71: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	13, // 72: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	18, // 73: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	20, // 74: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	23, // 75: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	25, // 76: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	30, // 77: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	32, // 78: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	34, // 79: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	37, // 80: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	42, // 81: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	44, // 82: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	46, // 83: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	49, // 84: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	52, // 85: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	54, // 86: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	59, // 87: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	61, // 88: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	63, // 89: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	65, // 90: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	67, // 91: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	70, // 92: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	72, // [72:93] is the sub-list for method output_type
-	51, // [51:72] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	1,  // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
+	0,  // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
+	7,  // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
+	73, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	10, // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
+	11, // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
+	16, // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
+	13, // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
+	73, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	12, // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
+	18, // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	17, // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
+	2,  // 12: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	74, // 13: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	74, // 14: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 15: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	23, // 16: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	74, // 17: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	8,  // 18: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	23, // 19: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	74, // 20: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	28, // 21: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	29, // 22: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	30, // 23: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	8,  // 24: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	37, // 25: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	37, // 26: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	73, // 27: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,  // 28: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,  // 29: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	40, // 30: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	41, // 31: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	42, // 32: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	5,  // 33: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	49, // 34: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	52, // 35: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	52, // 36: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	57, // 37: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	58, // 38: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	52, // 39: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	59, // 40: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	9,  // 41: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	9,  // 42: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	74, // 43: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	9,  // 44: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	6,  // 45: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	28, // 46: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	70, // 47: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	6,  // 48: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	73, // 49: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	7,  // 50: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	9,  // 51: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	41, // 52: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	5,  // 53: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	14, // 54: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	19, // 55: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	21, // 56: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	24, // 57: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	26, // 58: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	31, // 59: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	33, // 60: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	35, // 61: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	38, // 62: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	43, // 63: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	45, // 64: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	47, // 65: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	50, // 66: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	53, // 67: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	55, // 68: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	60, // 69: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	62, // 70: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	64, // 71: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	66, // 72: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	68, // 73: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	71, // 74: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	15, // 75: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	20, // 76: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	22, // 77: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	25, // 78: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	27, // 79: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	32, // 80: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	34, // 81: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	36, // 82: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	39, // 83: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	44, // 84: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	46, // 85: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	48, // 86: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	51, // 87: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	54, // 88: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	56, // 89: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	61, // 90: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	63, // 91: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	65, // 92: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	67, // 93: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	69, // 94: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	72, // 95: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	75, // [75:96] is the sub-list for method output_type
+	54, // [54:75] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -5317,30 +5481,30 @@ func file_peerster_v1_node_proto_init() {
 	if File_peerster_v1_node_proto != nil {
 		return
 	}
-	file_peerster_v1_node_proto_msgTypes[0].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[4].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[19].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[20].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[31].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[32].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[42].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[43].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[48].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[49].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[61].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[62].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
@@ -5350,8 +5514,8 @@ func file_peerster_v1_node_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
-			NumEnums:      6,
-			NumMessages:   65,
+			NumEnums:      7,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

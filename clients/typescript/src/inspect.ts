@@ -26,6 +26,17 @@ export function withMessageInspect(message: NodeMessage): NodeMessage {
 /** Formats a message with the name of its kind instead of the enum's number. */
 function formatMessage(this: NodeMessage): string {
   const { kind, origin, id, text, destination, receivedFrom, node, offset } = this;
-  const fields = { kind: MessageKind[kind], origin, id, text, destination, receivedFrom, node, offset: Number(offset) };
+  const gap = this.gap && `${this.gap.firstId}-${this.gap.lastId}`;
+  const fields = {
+    kind: MessageKind[kind],
+    origin,
+    id,
+    text,
+    gap,
+    destination,
+    receivedFrom,
+    node,
+    offset: Number(offset),
+  };
   return formatObject('NodeMessage', fields);
 }

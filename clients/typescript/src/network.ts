@@ -333,7 +333,8 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     const failures: string[] = [];
     for (const node of await this.runningNodes(options)) {
       const actual: string[] = [];
-      for await (const { text } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options)) actual.push(text);
+      for await (const { text, gap } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options))
+        if (gap === undefined) actual.push(text);
       const [missing, unexpected] = [subtract(texts, actual), subtract(actual, texts)];
       if (missing.length > 0) failures.push(`${node.name} is missing: ${missing.join(', ')}`);
       if (unexpected.length > 0) failures.push(`${node.name} has unexpected messages: ${unexpected.join(', ')}`);

@@ -9,6 +9,7 @@
 
 import { type CallOptions, Status } from 'nice-grpc-common';
 import {
+  type Gap,
   type MessageFilter,
   MessageKind,
   type NodeMessage,
@@ -301,6 +302,7 @@ export class Deduplicator {
 
   /** Records a message and returns whether it is new. */
   add(message: NodeMessage): boolean {
+    if (message.gap !== undefined) return this.addGap(keyOf(message), message.gap);
     if (message.kind !== MessageKind.MESSAGE_KIND_RUMOR) return true;
     const key = keyOf(message);
     // A rumor that the node itself published after a restart is new, even if the node reused an ID.
@@ -310,6 +312,13 @@ export class Deduplicator {
     const isNew = isOwn || (!isOldEpoch && message.id > (this.earlierIds.get(key) ?? 0));
     this.recordId(key, message.id);
     return isNew;
+  }
+
+  /** Removes the IDs that earlier logs have covered from a gap, and returns whether any ID remains. */
+  private addGap(key: string, gap: Gap): boolean {
+    gap.firstId = Math.max(gap.firstId, (this.earlierIds.get(key) ?? 0) + 1);
+    this.recordId(key, gap.lastId);
+    return gap.firstId <= gap.lastId;
   }
 
   /**

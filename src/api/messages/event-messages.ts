@@ -19,6 +19,7 @@ import {
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
 import { stringToEnum } from './enums.js';
+import { toGap } from './log-messages.js';
 
 /** Maps each event kind to its protobuf enum value. */
 export const API_EVENT_KINDS = Object.fromEntries(
@@ -71,6 +72,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   'search-ended': ({ search, reason }) => ({ searchId: search, searchEndReason: toSearchEndReason(reason) }),
   'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
   'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
+  gap: (event) => ({ origin: event.origin, gap: toGap(event) }),
   dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, sizeBytes: bytes }),
 };
 

@@ -3,14 +3,15 @@
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import type { LogEntry, LogEntryKind } from '../../core/rumors/log.js';
-import { type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
-import { enumToString } from './enums.js';
+import { gapOf, type LogEntry, type LogEntryKind, type SkippedRange } from '../../core/rumors/log.js';
+import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
+import { enumToString, stringToEnum } from './enums.js';
 
 const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
   rumor: MessageKind.MESSAGE_KIND_RUMOR,
   simple: MessageKind.MESSAGE_KIND_SIMPLE,
   private: MessageKind.MESSAGE_KIND_PRIVATE,
+  gap: MessageKind.MESSAGE_KIND_GAP,
 };
 
 /**
@@ -28,11 +29,13 @@ export function toMessage(
   resumeToken: string,
   epoch?: number,
 ): NodeMessage {
+  const gap = gapOf(entry);
   return {
     kind: KINDS[entry.kind],
     origin: entry.origin,
     id: entry.id,
-    text: entry.text,
+    text: gap === undefined ? entry.text : '',
+    gap: gap && toGap(gap),
     receivedFrom: entry.receivedFrom === undefined ? '' : formatAddress(entry.receivedFrom),
     acceptTime: toTimestamp(wallTime(entry.at)),
     offset: BigInt(position + 1),
@@ -41,6 +44,10 @@ export function toMessage(
     node: '',
     epoch,
   };
+}
+
+export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {
+  return { firstId, lastId, reason: stringToEnum(GapReason, reason) };
 }
 
 /**
@@ -78,7 +85,7 @@ export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
 }
 
 export function matchesFilter(entry: LogEntry, { kind, origin, conversation }: EntryFilter): boolean {
-  if (kind !== undefined && entry.kind !== kind) return false;
+  if (kind !== undefined && entry.kind !== kind && !(kind === 'rumor' && entry.kind === 'gap')) return false;
   if (origin !== undefined && entry.origin !== origin) return false;
   return conversation === undefined || entry.origin === conversation || entry.destination === conversation;
 }
@@ -86,6 +93,8 @@ export function matchesFilter(entry: LogEntry, { kind, origin, conversation }: E
 function toKind(requested: MessageKind): LogEntryKind | undefined {
   const kind = enumToString(MessageKind, requested);
   if (kind === '')
-    throw invalidRequest(`invalid filter.kind value ${requested}: must be 1 (rumor), 2 (simple) or 3 (private)`);
+    throw invalidRequest(
+      `invalid filter.kind value ${requested}: must be 1 (rumor), 2 (simple), 3 (private) or 4 (gap)`,
+    );
   return kind === 'unspecified' ? undefined : (kind as LogEntryKind);
 }

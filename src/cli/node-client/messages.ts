@@ -9,6 +9,7 @@ import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { escapeName } from '../../core/protocol/names.js';
 import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';
 import {
+  GapReason,
   type MessageFilter,
   MessageKind,
   NodeMessage,
@@ -83,6 +84,7 @@ const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind
   'rumor',
   'simple',
   'private',
+  'gap',
 ]);
 
 function readFilter({ origin = '', conversation = '', kind }: FilterFlags): MessageFilter {
@@ -96,7 +98,14 @@ function readFilter({ origin = '', conversation = '', kind }: FilterFlags): Mess
 function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
   const from = message.receivedFrom === '' ? '-' : message.receivedFrom;
   const fourth = kind === MessageKind.MESSAGE_KIND_PRIVATE ? message.destination : String(message.id || '-');
-  return [String(message.offset), formatTimeOfDay(message), message.origin, fourth, from, message.text];
+  return [String(message.offset), formatTimeOfDay(message), message.origin, fourth, from, formatText(message)];
+}
+
+/** Returns the payload of a message, or a description of a gap. */
+function formatText({ text, gap }: NodeMessage): string {
+  if (gap === undefined) return text;
+  const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
+  return `[gap: skipped ${ids} (${enumToString(GapReason, gap.reason)})]`;
 }
 
 /** Formats a message as one line of proto3 JSON. */
@@ -106,11 +115,11 @@ export function formatMessageJson(message: NodeMessage): string {
 
 /** Formats a message as one line of text. */
 function formatMessage(message: NodeMessage): string {
-  const { origin, id, text, destination, node } = message;
+  const { origin, id, destination, node } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${text}`)}\n`;
+  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${formatText(message)}`)}\n`;
 }
 
 /** Formats the time at which a message was accepted as HH:MM:SS.mmm in UTC. */

@@ -147,14 +147,14 @@ export class RumorReceiver {
     this.checkOwnName(rumor, from, false);
     // A message that replaces a route rumor does not advance the origin's next ID. Leave the out-of-order rumors in the
     // buffer, because their signatures may not have been verified.
-    if (isReplacement) return;
+    if (!isReplacement) this.releaseBuffered(rumor.origin);
+  }
+
+  /** Accepts the buffered rumors of an origin that are no longer waiting for an earlier rumor. */
+  releaseBuffered(name: string): void {
     const { outbox } = this.parts.context;
     const isSpread = this.parts.rumors.spreadsOutOfOrder;
-    for (
-      let next = this.parts.rumors.release(rumor.origin);
-      next !== undefined;
-      next = this.parts.rumors.release(rumor.origin)
-    ) {
+    for (let next = this.parts.rumors.release(name); next !== undefined; next = this.parts.rumors.release(name)) {
       if (!isSpread && outbox.wants('released')) outbox.emit({ kind: 'released', rumor: next.rumor, from: next.from });
       this.routes.learn(next.rumor, next.from);
       if (!isSpread) this.disseminate(next.rumor, next.from);

@@ -61,6 +61,13 @@ export type SearchEndReason = 'found' | 'exhausted' | 'canceled';
  */
 export type RouteRepairStep = 'no-route' | 'loop' | 'hop-limit' | 'no-ack' | 'found' | 'not-found' | 'undelivered';
 
+/**
+ * Why a node skipped rumors. `unavailable` means that no reachable neighbor had them. `declined` means that the node
+ * did not request them because of its `joinHistory` setting.
+ */
+export const GAP_REASONS = ['unavailable', 'declined'] as const;
+export type GapReason = (typeof GAP_REASONS)[number];
+
 /** An event that a node emits for logging, metrics and WatchEvents. */
 export type NodeEvent =
   /** The node accepted a message from a client. `destination` is set for a private message. */
@@ -129,6 +136,14 @@ export type NodeEvent =
    * emitted once per origin.
    */
   | { readonly kind: 'forked'; readonly rumor: Rumor; readonly from: Peer }
+  /** The node skipped an origin's rumors from `firstId` through `lastId` and recorded the gap in its log. */
+  | {
+      readonly kind: 'gap';
+      readonly origin: string;
+      readonly firstId: number;
+      readonly lastId: number;
+      readonly reason: GapReason;
+    }
   /** A datagram or packet was dropped. `rumor` is set if a rumor failed signature verification. */
   | {
       readonly kind: 'dropped';
@@ -164,4 +179,5 @@ export const EVENT_KINDS: readonly EventKind[] = [
   'forked',
   'dropped',
   'route-repair',
+  'gap',
 ];

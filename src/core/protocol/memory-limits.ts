@@ -1,4 +1,5 @@
 import { LIMITS } from './limits.js';
+import type { Settings } from './settings.js';
 
 /** The limits on stored rumors and origins that scale with the available memory. */
 export type MemoryLimits = Readonly<Record<'logEntries' | 'logBytes' | 'bufferedRumorBytes' | 'origins', number>>;
@@ -10,12 +11,17 @@ const DEFAULT_LIMITS: MemoryLimits = LIMITS;
  * origins an eighth. The rest is left for buffered rumors, datagrams in transit, API calls and the program itself.
  *
  * @param memory - Memory available to the node, in bytes. If undefined, the values of `LIMITS` apply unchanged.
+ * @param settings - The node's settings, which can lower the limits of the log further.
  */
-export function memoryLimits(memory: number | undefined): MemoryLimits {
-  if (memory === undefined) return DEFAULT_LIMITS;
+export function memoryLimits(
+  memory = Number.POSITIVE_INFINITY,
+  { maxLogEntries = LIMITS.logEntries, maxLogBytes = LIMITS.logBytes }: Partial<Settings> = {},
+): MemoryLimits {
+  if (memory === Number.POSITIVE_INFINITY && maxLogEntries === LIMITS.logEntries && maxLogBytes === LIMITS.logBytes)
+    return DEFAULT_LIMITS;
   return {
-    logEntries: Math.min(DEFAULT_LIMITS.logEntries, Math.ceil(memory / 8 / ENTRY_BYTES)),
-    logBytes: Math.min(DEFAULT_LIMITS.logBytes, memory / 8),
+    logEntries: Math.min(maxLogEntries, Math.ceil(memory / 8 / ENTRY_BYTES)),
+    logBytes: Math.min(maxLogBytes, memory / 8),
     bufferedRumorBytes: Math.min(DEFAULT_LIMITS.bufferedRumorBytes, memory / 32),
     origins: Math.min(DEFAULT_LIMITS.origins, Math.ceil(memory / 8 / ORIGIN_BYTES)),
   };

@@ -2,6 +2,7 @@
 // `SETTING_DEFINITIONS`. See limits.ts for the limits that users cannot change.
 
 import { invalidSetting, PeersterError } from './errors.js';
+import { LIMITS } from './limits.js';
 
 /** The unit, default and valid range of a protocol setting. */
 export interface SettingDefinition {
@@ -250,6 +251,26 @@ export const SETTING_DEFINITIONS = {
     default: 200,
     min: 0,
     max: 60_000,
+  },
+  maxLogEntries: {
+    unit: 'messages',
+    description:
+      'Maximum number of log entries that a node keeps in memory. ' +
+      'The oldest entry is evicted first. ' +
+      'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
+    default: LIMITS.logEntries,
+    min: 1,
+    max: LIMITS.logEntries,
+  },
+  maxLogBytes: {
+    unit: 'bytes',
+    description:
+      'Approximate maximum size of the payloads that a node keeps in memory. ' +
+      'The oldest entry is evicted first. ' +
+      'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
+    default: LIMITS.logBytes,
+    min: 1,
+    max: LIMITS.logBytes,
   },
   hopLimit: {
     unit: 'hops',

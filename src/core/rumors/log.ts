@@ -10,6 +10,7 @@
 import { append, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
+import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 
@@ -159,19 +160,35 @@ export class MessageLog {
   }
 }
 
-export type LogEntryKind = 'rumor' | 'simple' | 'private';
+export type LogEntryKind = 'rumor' | 'simple' | 'private' | 'gap';
+
+/** A range of one origin's rumors that a node has skipped and will never deliver. */
+export interface SkippedRange {
+  readonly firstId: number;
+  /** The last skipped ID (inclusive). */
+  readonly lastId: number;
+  readonly reason: GapReason;
+}
+
+/** Returns the IDs that a log entry reports as skipped, or undefined if the entry is a message. */
+export function gapOf({ kind, firstId = 1, id, text }: LogEntry): SkippedRange | undefined {
+  return kind === 'gap' ? { firstId, lastId: id, reason: text as GapReason } : undefined;
+}
 
 interface EvictionListener {
   /** Called after an entry has been evicted from the log. */
   onEvicted(entry: LogEntry): void;
 }
 
-/** A message that the node has accepted into its log. */
+/** A message that the node has accepted into its log, or a gap in an origin's rumors (see `gapOf`). */
 export interface LogEntry {
   readonly kind: LogEntryKind;
   readonly origin: string;
-  /** The rumor ID, or 0 for private and simple messages. */
+  /** The rumor ID, the last skipped ID of a gap, or 0 for private and simple messages. */
   readonly id: number;
+  /** The first skipped ID of a gap. Absent from other entries. */
+  readonly firstId?: number | undefined;
+  /** The payload of a message, or the `GapReason` of a gap. */
   readonly text: string;
   /** Name of the recipient if the entry is a private message. */
   readonly destination: string | undefined;
@@ -354,6 +371,8 @@ export class RestoredEntries {
   bytes = 0;
   /** The restored messages of each origin, in the order in which the origins first appeared. */
   readonly messagesByOrigin = new Map<string, RestoredMessages>();
+  /** The ID after each origin's last gap. `messagesByOrigin` contains only the messages that follow that gap. */
+  readonly gapEnds = new Map<string, number>();
   readonly privatePositions: number[] = [];
 
   constructor(
@@ -371,6 +390,10 @@ export class RestoredEntries {
     const position = this.end++;
     this.bytes += size;
     if (kind === 'private') this.privatePositions.push(position);
+    if (kind === 'gap') {
+      this.gapEnds.set(origin, id + 1);
+      this.messagesByOrigin.delete(origin);
+    }
     if (kind !== 'rumor') return;
     let messages = this.messagesByOrigin.get(origin);
     if (messages === undefined) this.messagesByOrigin.set(origin, (messages = new RestoredMessages(this.source)));

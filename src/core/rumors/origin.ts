@@ -205,10 +205,16 @@ export class Origin {
     return next?.raw === undefined ? undefined : next;
   }
 
-  /** Marks all IDs below `nextId` as accepted before the restart and since evicted. */
+  /**
+   * Continues the origin at `nextId`, after a gap or after messages that were evicted before a restart. The history
+   * that a node offers is contiguous, so no lower ID is ever sent to peers again.
+   */
   skipTo(nextId: number): void {
     this.nextId = nextId;
     this.firstRetainedId = nextId;
+    this.rumors = [];
+    this.evictedCount = 0;
+    this.restored = this.lostRange = this.impliedRange = undefined;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */

@@ -9,12 +9,13 @@
 //    rumor, because a reference node reused the ID or because the message had been lost.
 // 2. A message is appended to the log in the step that accepts it, and is evicted from its `Origin` when the log evicts
 //    it.
+// 3. Every ID below an origin's next ID was accepted, belongs to a route rumor, or is covered by a gap in the log.
 
 import { append } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { limitError } from '../protocol/errors.js';
-import type { DropReason } from '../protocol/events.js';
+import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import { type Rumor, rumor, type Status, want } from '../protocol/packet.js';
@@ -91,6 +92,7 @@ export class RumorStore {
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
   restore({ nextIds, entries, origins, losses }: RestoredState, durable: DurableLog): void {
     for (const [name, nextId] of nextIds) this.restoreOrigin(name, undefined).skipTo(nextId);
+    for (const [name, nextId] of entries.gapEnds) this.restoreOrigin(name, undefined).skipTo(nextId);
     for (const [name, messages] of entries.messagesByOrigin) this.restoreMessages(name, messages);
     for (const { name, nextId, nextHop, impliedRange } of origins) {
       const origin = this.restoreOrigin(name, nextHop);
@@ -163,6 +165,21 @@ export class RumorStore {
     this.version++;
   }
 
+  /**
+   * Gives up on an origin's rumors below `nextId` and appends a gap to the log. Use `Node.skipOrigin`, which also
+   * accepts the buffered rumors that follow the gap.
+   */
+  skip(origin: Origin, nextId: number, reason: GapReason, from: Peer | undefined): void {
+    const { name, nextId: firstId } = origin;
+    const { outbox } = this.context;
+    const lastId = nextId - 1;
+    for (const dropped of this.reorderBuffer?.removeOrigin(name, nextId) ?? []) this.onUnbuffered(origin, dropped);
+    origin.skipTo(nextId);
+    this.version++;
+    this.log.append({ ...this.entryOf(rumor(name, lastId, reason), from), kind: 'gap', firstId });
+    if (outbox.wants('gap')) outbox.emit({ kind: 'gap', origin: name, firstId, lastId, reason });
+  }
+
   receive(rumor: Rumor, from: Peer): ReceiveResult {
     const origin = this.find(rumor.origin);
     const nextId = origin === undefined ? 1 : origin.nextId;
@@ -233,11 +250,14 @@ export class RumorStore {
     const due = this.reorderBuffer.take(name, origin.nextId, this.context.now);
     if (due === undefined) return undefined;
     this.accept(origin, due.rumor, due.from);
-    if (this.spreadsOutOfOrder) {
-      origin.earlyBytes -= earlyBytes(due.rumor);
-      this.earlyBytes -= earlyBytes(due.rumor);
-    }
+    this.onUnbuffered(origin, due.rumor);
     return due;
+  }
+
+  private onUnbuffered(origin: Origin, rumor: Rumor): void {
+    if (!this.spreadsOutOfOrder) return;
+    origin.earlyBytes -= earlyBytes(rumor);
+    this.earlyBytes -= earlyBytes(rumor);
   }
 
   /**
@@ -268,7 +288,7 @@ export class RumorStore {
     const { log } = this;
     for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - RECENT_ENTRIES); position--) {
       const entry = log.at(position);
-      if (entry.id === id && entry.origin === origin) return entry;
+      if (entry.id === id && entry.origin === origin && entry.kind !== 'gap') return entry;
     }
     return undefined;
   }
@@ -520,8 +540,15 @@ export class ReorderBuffer {
     return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered : undefined;
   }
 
-  removeOrigin(origin: string): void {
-    for (const [key, { rumor }] of this.rumors) if (rumor.origin === origin) this.remove(key);
+  /** Removes and returns an origin's rumors whose IDs are below `end`. */
+  removeOrigin(origin: string, end = Number.POSITIVE_INFINITY): Rumor[] {
+    const removed: Rumor[] = [];
+    for (const [key, { rumor }] of this.rumors) {
+      if (rumor.origin !== origin || rumor.id >= end) continue;
+      this.remove(key);
+      removed.push(rumor);
+    }
+    return removed;
   }
 
   private remove(key: string): BufferedRumor | undefined {

@@ -12,7 +12,15 @@ import type { Logger } from './logger.js';
  * level, because they reveal forged rumors, which are logged as warnings.
  */
 export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
-  const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair'];
+  const kinds: EventKind[] = [
+    'collision',
+    'name-conflict',
+    'forked',
+    'download-failed',
+    'dropped',
+    'route-repair',
+    'gap',
+  ];
   if (logger.isEnabled('info')) kinds.push('peer-discovered', 'peer-removed');
   return new Set(kinds);
 }
@@ -20,15 +28,20 @@ export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
 /** Returns an event listener that logs the event kinds from `loggedEventKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
   const counts = { collision: 0, 'name-conflict': 0, undelivered: 0 };
-  const signatureWarnings = new SignatureWarnings(logger, now);
+  const signatureWarnings = new OriginThrottle(now);
+  const gapWarnings = new OriginThrottle(now);
   return (event) => {
     if (event.kind === 'peer-discovered') logger.log('info', 'discovered a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'peer-removed') logger.log('info', 'removed a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'dropped') {
-      signatureWarnings.add(event);
+      warnAboutSignature(event, logger, signatureWarnings);
       if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFields(event));
     } else if (event.kind === 'forked') logger.log('warn', forkWarning(event), { peer: formatAddress(event.from) });
-    else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
+    else if (event.kind === 'gap') {
+      const { origin, firstId, lastId, reason } = event;
+      const level = reason === 'declined' ? 'info' : 'warn';
+      if (gapWarnings.allows(origin)) logger.log(level, GAP_MESSAGES[reason], { origin, firstId, lastId });
+    } else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
     else if (event.kind === 'route-repair') {
       const { destination, step } = event;
       if (step !== 'undelivered') logger.log('debug', 'route repair', { destination, step });
@@ -44,28 +57,32 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
   };
 }
 
-/**
- * Warns about rumors that lack a valid signature. Logs at most one warning per origin per minute, so that a forger
- * cannot flood the log.
- */
-class SignatureWarnings {
+/** Warns about a dropped rumor that lacks a valid signature. */
+function warnAboutSignature(
+  { rumor, reason, from }: NodeEvent & { kind: 'dropped' },
+  logger: Logger,
+  throttle: OriginThrottle,
+): void {
+  // Conflicting rumors from one origin (forks) are reported by a separate warning.
+  if (rumor === undefined || reason === 'forked') return;
+  // Honest nodes send unsigned route rumors (K10 in docs/reference/protocol.md).
+  if (reason === 'unsigned' && rumor.text === '') return;
+  if (throttle.allows(rumor.origin))
+    logger.log('warn', signatureWarning(rumor.origin), { reason, id: rumor.id, peer: formatAddress(from) });
+}
+
+/** Allows at most one log entry per origin per minute, so that a remote node cannot flood the log. */
+class OriginThrottle {
   private readonly warnedAt = new Map<string, number>();
 
-  constructor(
-    private readonly logger: Logger,
-    private readonly now: () => number,
-  ) {}
+  constructor(private readonly now: () => number) {}
 
-  add({ rumor, reason, from }: NodeEvent & { kind: 'dropped' }): void {
-    // Conflicting rumors from one origin (forks) are reported by a separate warning.
-    if (rumor === undefined || reason === 'forked') return;
-    // Honest nodes send unsigned route rumors (K10 in docs/reference/protocol.md).
-    if (reason === 'unsigned' && rumor.text === '') return;
+  allows(origin: string): boolean {
     const now = this.now();
-    if (now - (this.warnedAt.get(rumor.origin) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+    if (now - (this.warnedAt.get(origin) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return false;
     if (this.warnedAt.size >= MAX_TRACKED_ORIGINS) this.warnedAt.clear();
-    this.warnedAt.set(rumor.origin, now);
-    this.logger.log('warn', signatureWarning(rumor.origin), { reason, id: rumor.id, peer: formatAddress(from) });
+    this.warnedAt.set(origin, now);
+    return true;
   }
 }
 
@@ -76,6 +93,12 @@ const MAX_TRACKED_ORIGINS = 1_024;
 function signatureWarning(origin: string): string {
   return `dropping messages from "${escapeName(origin)}" that have no valid signature; they may be forged, or the origin may be using a different key, not signing its messages, or missing from -trusted-keys`;
 }
+
+const GAP_MESSAGES = {
+  unavailable:
+    'skipped messages that no reachable peer has any more; to let nodes catch up after longer absences, raise the retention limits of the peers',
+  declined: 'skipped old messages because of the joinHistory setting',
+};
 
 const WARNINGS = {
   collision:

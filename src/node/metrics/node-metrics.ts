@@ -2,7 +2,7 @@
 
 import { collectDefaultMetrics } from 'prom-client';
 import { REACHABILITIES } from '../../core/peers/reachability.js';
-import { DROP_REASONS } from '../../core/protocol/events.js';
+import { DROP_REASONS, GAP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
 import type { LogEntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
@@ -114,7 +114,7 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   control.onChange(() => {
     for (counted = Math.max(counted, log.oldest); counted < log.end; counted++) {
       const { kind, receivedFrom } = log.at(counted);
-      countAccepted({ kind, source: receivedFrom === undefined ? 'client' : 'peer' });
+      if (kind !== 'gap') countAccepted({ kind, source: receivedFrom === undefined ? 'client' : 'peer' });
     }
   });
   const countReceived = metrics.manualCounter({
@@ -122,6 +122,20 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
     help: 'Total number of rumors received, including duplicates and excluding route rumors.',
   });
   control.onEvent(new Set(['rumor']), (event) => event.kind === 'rumor' && event.rumor.text !== '' && countReceived());
+  addGaps(metrics, control);
+}
+
+function addGaps(metrics: MetricRegistry, control: NodeControl): void {
+  const countSkipped = metrics.manualCounter({
+    name: 'peerster_rumors_skipped_total',
+    help: 'Total number of rumor IDs that the node has skipped and reported as gaps, by reason (unavailable or declined).',
+    labelNames: ['reason'],
+  });
+  for (const reason of GAP_REASONS) countSkipped({ reason }, 0);
+  control.onEvent(
+    new Set(['gap']),
+    (event) => event.kind === 'gap' && countSkipped({ reason: event.reason }, event.lastId - event.firstId + 1),
+  );
 }
 
 function addPeerMetrics(metrics: MetricRegistry, control: NodeControl): void {

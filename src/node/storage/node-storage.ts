@@ -162,14 +162,14 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   append(entry: LogEntry, raw: Uint8Array | undefined): void {
-    const { kind, origin, id, text, destination } = entry;
+    const { kind, origin, id, firstId, text, destination } = entry;
     const at = this.options.clock.toWall(entry.at);
     const isOwn = entry.receivedFrom === undefined;
     if (isOwn && raw !== undefined) this.recordSigningKey(id, raw);
     const metadata = isOwn ? this.takeRequest(id) : this.renewIncarnationFor(origin);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
-    const message = { kind, origin, id, text, destination, receivedFrom, at, raw };
-    if (kind === 'rumor' && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
+    const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw };
+    if ((kind === 'rumor' || kind === 'gap') && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     if (this.deferred.length === 0 && (!isOwn || raw === undefined)) return void this.store.append(message, metadata);
     this.deferred.push(() => this.store.append(message, metadata));
     if (text !== '') this.deferredPositions++;

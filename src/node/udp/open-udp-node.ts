@@ -306,7 +306,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
     const storage = openNodeStorage(logDisk, {
       ...options,
       directory,
-      messages: memoryLimits(memory).logEntries,
+      messages: memoryLimits(memory, options.settings).logEntries,
       clock: SYSTEM_CLOCK,
       random: () => randomInt(2 ** 32),
       newIncarnation: randomUUID,

@@ -233,10 +233,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
   /** Records the messages that the log has evicted since the last flush. */
   private recordEvictions(): void {
-    const { log } = this.endpoint.node;
+    const { log, settings } = this.endpoint.node;
     if (log.oldest <= this.oldestRecorded) return;
     const messages = log.end - log.oldest;
-    const limit = messages >= memoryLimits(this.parts.memory).logEntries ? 'logEntries' : 'logBytes';
+    const limit = messages >= memoryLimits(this.parts.memory, settings).logEntries ? 'logEntries' : 'logBytes';
     this.limits.record(limit, log.oldest - this.oldestRecorded, { messages });
     this.oldestRecorded = log.oldest;
   }

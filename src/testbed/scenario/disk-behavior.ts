@@ -23,6 +23,11 @@ export const DISK_FIELDS = {
       'Disk capacity. A node with a full disk cannot publish. After 10 s or a restart, the free space is reset to this value. Default: unlimited.',
     default: Number.POSITIVE_INFINITY,
   },
+  retentionSize: {
+    unit: 'size',
+    description: 'Maximum size of the log on disk, like the -retention-size flag of a node. Default: unlimited.',
+    default: Number.POSITIVE_INFINITY,
+  },
 } as const satisfies FieldDefinitions;
 
 /** The latency, capacity and failure probabilities of the disks of emulated nodes. */

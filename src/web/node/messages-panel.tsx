@@ -6,7 +6,7 @@ import { Component } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
-import { MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
 import { isPageVisible } from '../route.js';
 import { CommandError, matchesFilter, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
@@ -215,7 +215,17 @@ class MessageRow extends Component<MessageRowProps> {
     return next.message !== this.props.message || next.via !== this.props.via || next.isOwn !== this.props.isOwn;
   }
 
-  override render({ message: { origin, id, text, acceptTime, kind }, isOwn, via }: MessageRowProps) {
+  override render({ message: { origin, id, text, acceptTime, kind, gap }, isOwn, via }: MessageRowProps) {
+    if (gap !== undefined)
+      return (
+        <li class="message">
+          <p class="metadata">
+            Skipped {gap.firstId === gap.lastId ? `#${gap.firstId}` : `#${gap.firstId} to #${gap.lastId}`} from{' '}
+            <bdi class="author">{origin}</bdi>:{' '}
+            {gap.reason === GapReason.DECLINED ? 'this node joined without older history' : 'no longer available'}
+          </p>
+        </li>
+      );
     return (
       <li class={isOwn ? 'message own' : 'message'}>
         <p class="metadata">

@@ -50,7 +50,7 @@ describe('Logger', () => {
   test('Logger warns about rumor ID collisions with exponential backoff and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
       expect(loggedEventKinds(logger)).toEqual(
-        new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair']),
+        new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair', 'gap']),
       );
       const listener = createEventLogger(logger);
       const from = { host: '127.0.0.1', port: 5000 };
@@ -111,6 +111,7 @@ describe('Logger', () => {
           'peer-removed',
           'dropped',
           'route-repair',
+          'gap',
         ]),
       );
       const listener = createEventLogger(logger);

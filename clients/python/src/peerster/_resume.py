@@ -89,9 +89,14 @@ class Deduplicator:
 
     def add(self, message: pb.NodeMessage) -> bool:
         """Records a message and returns whether it is new."""
-        if message.kind != pb.MESSAGE_KIND_RUMOR:
+        if message.kind not in (pb.MESSAGE_KIND_RUMOR, pb.MESSAGE_KIND_GAP):
             return True
         key = (message.node, message.epoch, message.origin)
+        if message.kind == pb.MESSAGE_KIND_GAP:
+            # Report only the IDs that earlier logs have not covered.
+            message.gap.first_id = max(message.gap.first_id, self._earlier.get(key, 0) + 1)
+            self._record(key, message.gap.last_id)
+            return message.gap.first_id <= message.gap.last_id
         # A rumor that the node itself published is always new, even if it reuses an ID from before a restart.
         is_own = message.received_from == ""
         if not is_own:

@@ -89,6 +89,18 @@ class MessageKind(_StrEnum):
     """A message that is broadcast in simple mode, without an ID."""
     PRIVATE = "private"
     """A message that is routed to one destination."""
+    GAP = "gap"
+    """A notice that the node has skipped rumors. A filter for ``RUMOR`` also matches gaps."""
+
+
+class GapReason(_StrEnum):
+    """The reason why a node skipped rumors."""
+
+    UNSPECIFIED = "unspecified"
+    UNAVAILABLE = "unavailable"
+    """No reachable neighbor had the rumors any more."""
+    DECLINED = "declined"
+    """The node did not request the rumors because of its ``joinHistory`` setting."""
 
 
 class PeerDialect(_StrEnum):
@@ -187,6 +199,8 @@ class EventKind(_StrEnum):
     """An origin signed two conflicting messages."""
     ROUTE_REPAIR = "route_repair"
     """The node started or ended the discovery of a route, or gave up on a private message."""
+    GAP = "gap"
+    """The node skipped rumors of an origin."""
 
 
 class NetworkEventKind(_StrEnum):

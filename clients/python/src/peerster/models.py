@@ -15,6 +15,7 @@ from peerster.enums import (
     Engine,
     EventKind,
     FaultKind,
+    GapReason,
     MessageKind,
     NetworkEventKind,
     NodeChange,
@@ -29,6 +30,21 @@ from peerster.enums import (
 
 
 @dataclass(frozen=True)
+class Gap:
+    """A range of one origin's rumors that a node has skipped and will never deliver.
+
+    Attributes:
+        first_id: First skipped ID.
+        last_id: Last skipped ID.
+        reason: Reason why the rumors were skipped.
+    """
+
+    first_id: int
+    last_id: int
+    reason: GapReason
+
+
+@dataclass(frozen=True)
 class Message:
     """A message in a node's log.
 
@@ -36,7 +52,8 @@ class Message:
         kind: Delivery mode.
         origin: Name of the node that published the message.
         id: Sequence number within the origin, starting at 1. 0 for simple and private messages.
-        text: Payload.
+        text: Payload. Empty for a gap.
+        gap: Skipped rumors of ``origin`` if ``kind`` is ``GAP``, otherwise None.
         received_from: Address of the peer that first delivered the message. Empty if this node published it.
         accept_time: Time at which this node accepted the message.
         offset: Position in this node's log, starting at 1.
@@ -50,6 +67,7 @@ class Message:
     origin: str
     id: int
     text: str
+    gap: Gap | None
     received_from: str
     accept_time: datetime | None
     offset: int
@@ -62,6 +80,8 @@ class Message:
         node = f", node={self.node!r}" if self.node else ""
         destination = f", destination={self.destination!r}" if self.destination else ""
         header = f"kind={self.kind!r}, origin={self.origin!r}, id={self.id}"
+        if self.gap is not None:
+            return f"Message({header}, gap={self.gap!r}{node})"
         return f"Message({header}, text={self.text!r}{destination}{node})"
 
 
@@ -360,6 +380,7 @@ class TraceEvent:
         found: For FOUND, the match.
         search_id: For SEARCH_FINISHED and SEARCH_ENDED, the ID of the search.
         search_end_reason: For SEARCH_ENDED, the reason.
+        gap: Skipped rumors. Set for ``GAP`` events.
     """
 
     kind: EventKind
@@ -368,6 +389,7 @@ class TraceEvent:
     origin: str
     id: int
     text: str
+    gap: Gap | None
     accepted: bool
     heads: bool
     version_vector: dict[str, int]

@@ -58,6 +58,8 @@ export enum MessageKind {
   MESSAGE_KIND_SIMPLE = 2,
   /** MESSAGE_KIND_PRIVATE - A private message, which is routed to a single destination. */
   MESSAGE_KIND_PRIVATE = 3,
+  /** MESSAGE_KIND_GAP - Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`. */
+  MESSAGE_KIND_GAP = 4,
   UNRECOGNIZED = -1,
 }
 
@@ -75,6 +77,9 @@ export function messageKindFromJSON(object: any): MessageKind {
     case 3:
     case "MESSAGE_KIND_PRIVATE":
       return MessageKind.MESSAGE_KIND_PRIVATE;
+    case 4:
+    case "MESSAGE_KIND_GAP":
+      return MessageKind.MESSAGE_KIND_GAP;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -92,7 +97,52 @@ export function messageKindToJSON(object: MessageKind): string {
       return "MESSAGE_KIND_SIMPLE";
     case MessageKind.MESSAGE_KIND_PRIVATE:
       return "MESSAGE_KIND_PRIVATE";
+    case MessageKind.MESSAGE_KIND_GAP:
+      return "MESSAGE_KIND_GAP";
     case MessageKind.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** The reason why a node skipped rumors. */
+export enum GapReason {
+  /** GAP_REASON_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  GAP_REASON_UNSPECIFIED = 0,
+  /** GAP_REASON_UNAVAILABLE - No reachable neighbor had the rumors any more. */
+  GAP_REASON_UNAVAILABLE = 1,
+  /** GAP_REASON_DECLINED - The node did not request the rumors because of its `joinHistory` setting. */
+  GAP_REASON_DECLINED = 2,
+  UNRECOGNIZED = -1,
+}
+
+export function gapReasonFromJSON(object: any): GapReason {
+  switch (object) {
+    case 0:
+    case "GAP_REASON_UNSPECIFIED":
+      return GapReason.GAP_REASON_UNSPECIFIED;
+    case 1:
+    case "GAP_REASON_UNAVAILABLE":
+      return GapReason.GAP_REASON_UNAVAILABLE;
+    case 2:
+    case "GAP_REASON_DECLINED":
+      return GapReason.GAP_REASON_DECLINED;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return GapReason.UNRECOGNIZED;
+  }
+}
+
+export function gapReasonToJSON(object: GapReason): string {
+  switch (object) {
+    case GapReason.GAP_REASON_UNSPECIFIED:
+      return "GAP_REASON_UNSPECIFIED";
+    case GapReason.GAP_REASON_UNAVAILABLE:
+      return "GAP_REASON_UNAVAILABLE";
+    case GapReason.GAP_REASON_DECLINED:
+      return "GAP_REASON_DECLINED";
+    case GapReason.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
@@ -354,6 +404,8 @@ export enum EventKind {
    * the node gives up on a private message.
    */
   EVENT_KIND_ROUTE_REPAIR = 23,
+  /** EVENT_KIND_GAP - The node skipped rumors of `origin`. `gap` contains the IDs and the reason. */
+  EVENT_KIND_GAP = 24,
   UNRECOGNIZED = -1,
 }
 
@@ -431,6 +483,9 @@ export function eventKindFromJSON(object: any): EventKind {
     case 23:
     case "EVENT_KIND_ROUTE_REPAIR":
       return EventKind.EVENT_KIND_ROUTE_REPAIR;
+    case 24:
+    case "EVENT_KIND_GAP":
+      return EventKind.EVENT_KIND_GAP;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -488,22 +543,47 @@ export function eventKindToJSON(object: EventKind): string {
       return "EVENT_KIND_FORKED";
     case EventKind.EVENT_KIND_ROUTE_REPAIR:
       return "EVENT_KIND_ROUTE_REPAIR";
+    case EventKind.EVENT_KIND_GAP:
+      return "EVENT_KIND_GAP";
     case EventKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
   }
 }
 
+/**
+ * A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+ * belong to route rumors, which have no payload.
+ */
+export interface Gap {
+  /** The first skipped ID. */
+  firstId: number;
+  /** The last skipped ID. The origin's next message has a higher ID. */
+  lastId: number;
+  /** The reason why the rumors were skipped. */
+  reason: GapReason;
+}
+
 /** A message that a node has accepted into its log. */
 export interface NodeMessage {
-  /** The type of the message: rumor, simple or private. */
+  /** The type of the message: rumor, simple, private or gap. */
   kind: MessageKind;
   /** The name of the node that published the message. */
   origin: string;
-  /** The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages. */
+  /**
+   * The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages.
+   * For a gap, this is the last skipped ID.
+   */
   id: number;
-  /** The message payload. Route rumors have no payload and do not appear in the log. */
+  /** The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log. */
   text: string;
+  /**
+   * The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
+   * a message, and precedes the origin's later messages in the log.
+   */
+  gap:
+    | Gap
+    | undefined;
   /** The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message. */
   receivedFrom: string;
   /** The time at which this node accepted the message. */
@@ -756,7 +836,10 @@ export interface BatchSendMessagesResponse {
 export interface MessageFilter {
   /** Optional. Matches only messages that were published by the node with this name. */
   origin: string;
-  /** Optional. Matches only messages of this type. */
+  /**
+   * Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+   * cannot miss any unnoticed.
+   */
   kind: MessageKind;
   /**
    * Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
@@ -1286,6 +1369,10 @@ export interface TraceEvent {
   origin: string;
   /** The rumor ID, or 0 if the event does not involve a rumor. */
   id: number;
+  /** The skipped rumors. Set for EVENT_KIND_GAP. */
+  gap:
+    | Gap
+    | undefined;
   /** The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. */
   text: string;
   /** True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED. */
@@ -1326,12 +1413,122 @@ export interface ShutdownRequest {
 export interface ShutdownResponse {
 }
 
+function createBaseGap(): Gap {
+  return { firstId: 0, lastId: 0, reason: 0 };
+}
+
+export const Gap: MessageFns<Gap> = {
+  encode(message: Gap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.firstId !== 0) {
+      writer.uint32(8).uint32(message.firstId);
+    }
+    if (message.lastId !== 0) {
+      writer.uint32(16).uint32(message.lastId);
+    }
+    if (message.reason !== 0) {
+      writer.uint32(24).int32(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Gap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.firstId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lastId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.reason = reader.int32() as any;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Gap {
+    return {
+      firstId: isSet(object.firstId)
+        ? globalThis.Number(object.firstId)
+        : isSet(object.first_id)
+        ? globalThis.Number(object.first_id)
+        : 0,
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : 0,
+      reason: isSet(object.reason) ? gapReasonFromJSON(object.reason) : 0,
+    };
+  },
+
+  toJSON(message: Gap): unknown {
+    const obj: any = {};
+    if (message.firstId !== 0) {
+      obj.firstId = Math.round(message.firstId);
+    }
+    if (message.lastId !== 0) {
+      obj.lastId = Math.round(message.lastId);
+    }
+    if (message.reason !== 0) {
+      obj.reason = gapReasonToJSON(message.reason);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Gap>): Gap {
+    return Gap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Gap>): Gap {
+    const message = createBaseGap();
+    message.firstId = object.firstId ?? 0;
+    message.lastId = object.lastId ?? 0;
+    message.reason = object.reason ?? 0;
+    return message;
+  },
+};
+
 function createBaseNodeMessage(): NodeMessage {
   return {
     kind: 0,
     origin: "",
     id: 0,
     text: "",
+    gap: undefined,
     receivedFrom: "",
     acceptTime: undefined,
     offset: 0n,
@@ -1355,6 +1552,9 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     }
     if (message.text !== "") {
       writer.uint32(34).string(message.text);
+    }
+    if (message.gap !== undefined) {
+      Gap.encode(message.gap, writer.uint32(162).fork()).join();
     }
     if (message.receivedFrom !== "") {
       writer.uint32(42).string(message.receivedFrom);
@@ -1426,6 +1626,14 @@ export const NodeMessage: MessageFns<NodeMessage> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.gap = Gap.decode(reader, reader.uint32());
             continue;
           }
           case 5: {
@@ -1502,6 +1710,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      gap: isSet(object.gap) ? Gap.fromJSON(object.gap) : undefined,
       receivedFrom: isSet(object.receivedFrom)
         ? globalThis.String(object.receivedFrom)
         : isSet(object.received_from)
@@ -1538,6 +1747,9 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     if (message.text !== "") {
       obj.text = message.text;
     }
+    if (message.gap !== undefined) {
+      obj.gap = Gap.toJSON(message.gap);
+    }
     if (message.receivedFrom !== "") {
       obj.receivedFrom = message.receivedFrom;
     }
@@ -1571,6 +1783,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
     message.text = object.text ?? "";
+    message.gap = (object.gap !== undefined && object.gap !== null) ? Gap.fromPartial(object.gap) : undefined;
     message.receivedFrom = object.receivedFrom ?? "";
     message.acceptTime = (object.acceptTime !== undefined && object.acceptTime !== null)
       ? Timestamp.fromPartial(object.acceptTime)
@@ -7713,6 +7926,7 @@ function createBaseTraceEvent(): TraceEvent {
     peer: "",
     origin: "",
     id: 0,
+    gap: undefined,
     text: "",
     accepted: false,
     heads: false,
@@ -7746,6 +7960,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     }
     if (message.id !== 0) {
       writer.uint32(40).uint32(message.id);
+    }
+    if (message.gap !== undefined) {
+      Gap.encode(message.gap, writer.uint32(242).fork()).join();
     }
     if (message.text !== "") {
       writer.uint32(50).string(message.text);
@@ -7846,6 +8063,14 @@ export const TraceEvent: MessageFns<TraceEvent> = {
             }
 
             message.id = reader.uint32();
+            continue;
+          }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.gap = Gap.decode(reader, reader.uint32());
             continue;
           }
           case 6: {
@@ -7979,6 +8204,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
       peer: isSet(object.peer) ? globalThis.String(object.peer) : "",
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
+      gap: isSet(object.gap) ? Gap.fromJSON(object.gap) : undefined,
       text: isSet(object.text) ? globalThis.String(object.text) : "",
       accepted: isSet(object.accepted) ? globalThis.Boolean(object.accepted) : false,
       heads: isSet(object.heads) ? globalThis.Boolean(object.heads) : false,
@@ -8037,6 +8263,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     if (message.id !== 0) {
       obj.id = Math.round(message.id);
     }
+    if (message.gap !== undefined) {
+      obj.gap = Gap.toJSON(message.gap);
+    }
     if (message.text !== "") {
       obj.text = message.text;
     }
@@ -8092,6 +8321,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     message.peer = object.peer ?? "";
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
+    message.gap = (object.gap !== undefined && object.gap !== null) ? Gap.fromPartial(object.gap) : undefined;
     message.text = object.text ?? "";
     message.accepted = object.accepted ?? false;
     message.heads = object.heads ?? false;

@@ -271,7 +271,7 @@ export class LogState {
 
   /** Updates the state for a message. Returns the position of the message, or undefined for a route rumor. */
   add({ kind, origin, id }: Pick<StoredMessage, 'kind' | 'origin' | 'id'>, hasText: boolean): number | undefined {
-    if (kind === 'rumor') this.setNextId(origin, id + 1);
+    if (kind === 'rumor' || kind === 'gap') this.setNextId(origin, id + 1);
     return hasText ? this.position++ : undefined;
   }
 

@@ -53,7 +53,7 @@ export interface SegmentStart {
   readonly snapshotRecords: number;
 }
 
-const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
+const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private', 'gap'];
 
 /**
  * Shared buffer for encoding record bodies. Each body is valid only until the next body is encoded. The buffer is
@@ -80,6 +80,7 @@ function writeMessage(target: Uint8Array, message: StoredMessage, metadata: read
   if (receivedFrom !== undefined) end = writeTextField(target, end, 0x32, receivedFrom);
   end = writeUintField(target, end, 0x38, message.at);
   if (raw !== undefined) end = writeBytesField(target, end, 0x42, raw);
+  if (message.firstId !== undefined) end = writeUintField(target, end, 0x78, message.firstId);
   for (const { key, value } of metadata) {
     const start = beginLengthDelimitedField(target, end, 0x4a);
     end = endLengthDelimitedField(target, start, writeFields(target, start, [key, value]));
@@ -93,6 +94,7 @@ function readMessage(reader: ProtobufReader): StoredMessage {
   let destination: string | undefined;
   let receivedFrom: string | undefined;
   let raw: Uint8Array | undefined;
+  let firstId: number | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) origin = reader.name();
@@ -103,9 +105,10 @@ function readMessage(reader: ProtobufReader): StoredMessage {
     else if (tag === 0x32) receivedFrom = reader.name();
     else if (tag === 0x38) at = reader.uint53();
     else if (tag === 0x42) raw = reader.copy();
+    else if (tag === 0x78) firstId = reader.uint32();
     else reader.skip(tag, 0);
   }
-  return { kind: entryKindOf(kind), origin, id, text, destination, receivedFrom, at, raw };
+  return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw };
 }
 
 function entryKindOf(number: number): LogEntryKind {

@@ -196,7 +196,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const { scenarioNode, settings, instance } = node;
     const { name } = scenarioNode;
     const strategy = resolveNodeStrategy(scenarioNode, this.options);
-    const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name) : undefined;
+    const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name, settings) : undefined;
     const options: NodeOptions = {
       name,
       settings,

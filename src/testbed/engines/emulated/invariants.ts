@@ -33,15 +33,19 @@ interface CheckedState {
   readonly nextIds: Map<string, number>;
   /** IDs of the accepted messages, by origin. */
   readonly accepted: Map<string, Set<number>>;
+  /** The first ID of each origin that is not covered by a gap or by log entries that were evicted before the check. */
+  readonly firstChecked: Map<string, number>;
+  /** The ID after the last gap of each origin. */
+  readonly gapEnds: Map<string, number>;
 }
 
 /**
  * Checks the invariants that must hold after every step of every node:
  *
  * 1. A node accepts each message of an origin once, in ID order. A message may arrive late if a route rumor had the
- *    same ID.
+ *    same ID. A message that is part of a gap is never accepted.
  * 2. A node stores only messages that were published.
- * 3. Version vector entries never decrease, and the node has accepted every message that they cover.
+ * 3. Version vector entries never decrease, and every message that they cover was accepted or is part of a gap.
  * 4. The numbers of neighbors and origins stay within their limits.
  * 5. Only the sender and the destination store a private message, and the message was actually sent.
  * 6. The hop limit of a unicast packet is nonnegative and below the largest `hopLimit` setting.
@@ -89,6 +93,7 @@ export class InvariantChecker {
   check(network: CheckedNetwork, index: number): void {
     const node = network.node(index);
     const state = this.stateOf(index, node);
+    if (state.position < node.log.oldest) skipEvicted(node, state);
     for (; state.position < node.log.next; state.position++) this.checkEntry(node, state, state.position, network.now);
     if (node.vectorVersion === state.version) return;
     state.version = node.vectorVersion;
@@ -101,23 +106,43 @@ export class InvariantChecker {
   private stateOf(index: number, node: Node): CheckedState {
     const before = this.states[index];
     if (before?.node === node) return before;
-    const state = { node, position: 0, version: 0, nextIds: new Map(), accepted: new Map() };
+    const state = {
+      node,
+      position: 0,
+      version: 0,
+      nextIds: new Map(),
+      accepted: new Map(),
+      firstChecked: new Map(),
+      gapEnds: new Map(),
+    };
     this.states[index] = state;
     return state;
   }
 
-  private checkEntry(node: Node, { accepted, nextIds }: CheckedState, position: number, now: number): void {
-    const { kind, origin, id, text, destination } = node.log.at(position);
+  private checkEntry(
+    node: Node,
+    { accepted, nextIds, firstChecked, gapEnds }: CheckedState,
+    position: number,
+    now: number,
+  ): void {
+    const { kind, origin, id, firstId = id, text, destination } = node.log.at(position);
     if (kind === 'private') this.checkPrivate(node, origin, destination ?? '', text, now);
-    if (kind !== 'rumor') return;
+    if (kind !== 'rumor' && kind !== 'gap') return;
     const ids = setOf(accepted, origin);
+    const first = Math.max(nextIds.get(origin) ?? 1, firstChecked.get(origin) ?? 1);
+    for (let earlier = first; earlier < firstId; earlier++) this.checkAccepted(node, origin, earlier, ids, now);
+    if (kind === 'gap') {
+      if (firstId < (nextIds.get(origin) ?? 1)) fail(1, node, `reported a gap at ${origin}:${firstId} too late`, now);
+      firstChecked.set(origin, id + 1);
+      gapEnds.set(origin, id + 1);
+      return;
+    }
+    if (id < (gapEnds.get(origin) ?? 1)) fail(1, node, `accepted rumor ${origin}:${id} after skipping it`, now);
     if (ids.has(id)) fail(1, node, `accepted rumor ${origin}:${id} twice`, now);
     if (this.published.get(origin)?.has(text) !== true)
       fail(2, node, `stored rumor ${origin}:${id} "${text}", which was never published`, now);
     ids.add(id);
     if (origin === node.name) setOf(this.issued, origin).add(id);
-    for (let earlier = nextIds.get(origin) ?? 1; earlier < id; earlier++)
-      this.checkAccepted(node, origin, earlier, ids, now);
   }
 
   private checkPrivate(node: Node, origin: string, destination: string, text: string, now: number): void {
@@ -136,7 +161,8 @@ export class InvariantChecker {
     const before = state.nextIds.get(origin) ?? 1;
     if (nextId < before) fail(3, node, `decreased its next ID for origin ${origin} from ${before} to ${nextId}`, now);
     state.nextIds.set(origin, nextId);
-    for (let id = before; id < nextId; id++) this.checkAccepted(node, origin, id, state.accepted.get(origin), now);
+    for (let id = Math.max(before, state.firstChecked.get(origin) ?? 1); id < nextId; id++)
+      this.checkAccepted(node, origin, id, state.accepted.get(origin), now);
   }
 
   /**
@@ -155,6 +181,12 @@ export class InvariantChecker {
     if (this.routes.get(origin)?.has(id) === true || this.issued.get(origin)?.has(id) !== true) return;
     fail(3, node, `advanced past rumor ${origin}:${id} without accepting it`, now);
   }
+}
+
+/** Exempts the IDs that a node has reached from invariant 3, because their log entries can no longer be read. */
+function skipEvicted(node: Node, state: CheckedState): void {
+  state.position = node.log.oldest;
+  for (const { identifier, nextId } of node.vector()) state.firstChecked.set(identifier, nextId);
 }
 
 function setOf<Element>(sets: Map<string, Set<Element>>, key: string): Set<Element> {

@@ -3,11 +3,13 @@
 // A process crash keeps completed writes and may truncate writes in progress. A power failure may also lose or tear
 // writes that were not synced. Depending on its `DiskBehavior`, a disk can be slow, fill up, fail to sync or flip bits.
 // All randomness derives from the network's seed.
+
 import type { Node } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { memoryLimits } from '../../../core/protocol/memory-limits.js';
 import { Random } from '../../../core/protocol/random.js';
+import type { Settings } from '../../../core/protocol/settings.js';
 import type { OpenedLog } from '../../../core/rumors/log.js';
 import type { DiskCallback, LogDisk, LogFile } from '../../../node/storage/log/log-disk.js';
 import type { NodeStorage } from '../../../node/storage/node-storage.js';
@@ -68,7 +70,7 @@ export class LogDisks {
   }
 
   /** Recovers a node's disk and opens its log. Call `attach` after the node has been created. */
-  start(index: number, name: string): OpenedLog {
+  start(index: number, name: string, settings: Settings): OpenedLog {
     const start = (this.starts.get(index) ?? 0) + 1;
     this.starts.set(index, start);
     const random = new Random(this.seed).fork(`log of ${name}, start ${start}`);
@@ -77,8 +79,8 @@ export class LogDisks {
       defaultName: name,
       directory: formatAddress(this.host.peer(index)),
       sync: 'always',
-      retention: {},
-      messages: memoryLimits(undefined).logEntries,
+      retention: { bytes: this.behavior.retentionSize },
+      messages: memoryLimits(undefined, settings).logEntries,
       clock: this.clockOf(index),
       random: () => random.next(),
       newIncarnation: () => `${this.seed}-${index}-${start}-${random.next()}`,

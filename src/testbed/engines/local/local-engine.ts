@@ -190,7 +190,8 @@ class LocalInstance implements NodeInstance {
     while (this.position < log.end) {
       const { kind, origin, id, receivedFrom: via, at } = log.at(Math.max(this.position, log.oldest));
       this.position = Math.max(this.position, log.oldest) + 1;
-      if (kind !== 'private') this.init.onAccepted(origin, id, via, this.init.time.fromMonotonic(at));
+      if (kind === 'rumor' || kind === 'simple')
+        this.init.onAccepted(origin, id, via, this.init.time.fromMonotonic(at));
     }
   }
 

@@ -21,6 +21,7 @@ import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import {
   type EventKind as ApiKind,
+  GapReason,
   MessageKind,
   type NodeMessage,
   SearchMatch,
@@ -238,6 +239,13 @@ const EVENT_CONVERTERS: {
     step: reason as RouteRepairStep,
     nextHop: reason === 'found' ? from : undefined,
   }),
+  gap: ({ origin, gap }) => ({
+    kind: 'gap',
+    origin,
+    firstId: gap?.firstId ?? 0,
+    lastId: gap?.lastId ?? 0,
+    reason: gap?.reason === GapReason.GAP_REASON_DECLINED ? 'declined' : 'unavailable',
+  }),
   forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
   dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
 };
@@ -310,7 +318,8 @@ class VectorMirror {
     if (kind === MessageKind.MESSAGE_KIND_PRIVATE) return;
     if (id > 0) this.advance(origin, id + 1);
     const via = receivedFrom === '' ? undefined : parseAddress(receivedFrom, 'peer');
-    this.init.onAccepted(origin, id, via, this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()));
+    if (kind !== MessageKind.MESSAGE_KIND_GAP)
+      this.init.onAccepted(origin, id, via, this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()));
     this.log.emit('read');
   }
 

@@ -133,6 +133,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       syncLatency: { min: 1, max: 1 },
       powerLoss: 0,
       bitFlips: 0,
+      retentionSize: Number.POSITIVE_INFINITY,
       syncErrors: 0,
       capacity: Number.POSITIVE_INFINITY,
     };
@@ -145,6 +146,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       syncLatency: { min: 2, max: 10 },
       powerLoss: 0.5,
       bitFlips: 0.1,
+      retentionSize: Number.POSITIVE_INFINITY,
       syncErrors: 0.01,
       capacity: 65_536,
     });

@@ -478,7 +478,8 @@ class Network:
         """
         expected, failures = Counter(texts), []
         for node in await self.running_nodes():
-            actual = Counter(message.text for message in await node.messages(kind=MessageKind.RUMOR))
+            messages = await node.messages(kind=MessageKind.RUMOR)
+            actual = Counter(message.text for message in messages if message.gap is None)
             for problem, rumors in ("is missing rumors", expected - actual), ("has extra rumors", actual - expected):
                 if rumors:
                     failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")

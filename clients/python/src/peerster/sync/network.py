@@ -479,7 +479,8 @@ class Network:
         """
         expected, failures = Counter(texts), []
         for node in self.running_nodes():
-            actual = Counter(message.text for message in node.messages(kind=MessageKind.RUMOR))
+            messages = node.messages(kind=MessageKind.RUMOR)
+            actual = Counter(message.text for message in messages if message.gap is None)
             for problem, rumors in ("is missing rumors", expected - actual), ("has extra rumors", actual - expected):
                 if rumors:
                     failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")

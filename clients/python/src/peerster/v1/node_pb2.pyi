@@ -66,6 +66,8 @@ class _MessageKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._En
     """A message that was broadcast in simple mode, without an ID or acknowledgments."""
     MESSAGE_KIND_PRIVATE: _MessageKind.ValueType  # 3
     """A private message, which is routed to a single destination."""
+    MESSAGE_KIND_GAP: _MessageKind.ValueType  # 4
+    """Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`."""
 
 class MessageKind(_MessageKind, metaclass=_MessageKindEnumTypeWrapper):
     """The type of a message in a node's log."""
@@ -78,7 +80,33 @@ MESSAGE_KIND_SIMPLE: MessageKind.ValueType  # 2
 """A message that was broadcast in simple mode, without an ID or acknowledgments."""
 MESSAGE_KIND_PRIVATE: MessageKind.ValueType  # 3
 """A private message, which is routed to a single destination."""
+MESSAGE_KIND_GAP: MessageKind.ValueType  # 4
+"""Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`."""
 global___MessageKind = MessageKind
+
+class _GapReason:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _GapReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_GapReason.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    GAP_REASON_UNSPECIFIED: _GapReason.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    GAP_REASON_UNAVAILABLE: _GapReason.ValueType  # 1
+    """No reachable neighbor had the rumors any more."""
+    GAP_REASON_DECLINED: _GapReason.ValueType  # 2
+    """The node did not request the rumors because of its `joinHistory` setting."""
+
+class GapReason(_GapReason, metaclass=_GapReasonEnumTypeWrapper):
+    """The reason why a node skipped rumors."""
+
+GAP_REASON_UNSPECIFIED: GapReason.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+GAP_REASON_UNAVAILABLE: GapReason.ValueType  # 1
+"""No reachable neighbor had the rumors any more."""
+GAP_REASON_DECLINED: GapReason.ValueType  # 2
+"""The node did not request the rumors because of its `joinHistory` setting."""
+global___GapReason = GapReason
 
 class _SyncMode:
     ValueType = typing.NewType("ValueType", builtins.int)
@@ -255,6 +283,8 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
     the node gives up on a private message.
     """
+    EVENT_KIND_GAP: _EventKind.ValueType  # 24
+    """The node skipped rumors of `origin`. `gap` contains the IDs and the reason."""
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper):
     """The type of a protocol event in a node's trace."""
@@ -312,7 +342,37 @@ EVENT_KIND_ROUTE_REPAIR: EventKind.ValueType  # 23
 route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
 the node gives up on a private message.
 """
+EVENT_KIND_GAP: EventKind.ValueType  # 24
+"""The node skipped rumors of `origin`. `gap` contains the IDs and the reason."""
 global___EventKind = EventKind
+
+@typing.final
+class Gap(google.protobuf.message.Message):
+    """A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+    belong to route rumors, which have no payload.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    FIRST_ID_FIELD_NUMBER: builtins.int
+    LAST_ID_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    first_id: builtins.int
+    """The first skipped ID."""
+    last_id: builtins.int
+    """The last skipped ID. The origin's next message has a higher ID."""
+    reason: global___GapReason.ValueType
+    """The reason why the rumors were skipped."""
+    def __init__(
+        self,
+        *,
+        first_id: builtins.int = ...,
+        last_id: builtins.int = ...,
+        reason: global___GapReason.ValueType = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "reason", b"reason"]) -> None: ...
+
+global___Gap = Gap
 
 @typing.final
 class NodeMessage(google.protobuf.message.Message):
@@ -324,6 +384,7 @@ class NodeMessage(google.protobuf.message.Message):
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
+    GAP_FIELD_NUMBER: builtins.int
     RECEIVED_FROM_FIELD_NUMBER: builtins.int
     ACCEPT_TIME_FIELD_NUMBER: builtins.int
     OFFSET_FIELD_NUMBER: builtins.int
@@ -332,13 +393,15 @@ class NodeMessage(google.protobuf.message.Message):
     NODE_FIELD_NUMBER: builtins.int
     EPOCH_FIELD_NUMBER: builtins.int
     kind: global___MessageKind.ValueType
-    """The type of the message: rumor, simple or private."""
+    """The type of the message: rumor, simple, private or gap."""
     origin: builtins.str
     """The name of the node that published the message."""
     id: builtins.int
-    """The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages."""
+    """The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages.
+    For a gap, this is the last skipped ID.
+    """
     text: builtins.str
-    """The message payload. Route rumors have no payload and do not appear in the log."""
+    """The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log."""
     received_from: builtins.str
     """The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message."""
     offset: builtins.int
@@ -360,6 +423,12 @@ class NodeMessage(google.protobuf.message.Message):
     uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
     """
     @property
+    def gap(self) -> global___Gap:
+        """The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
+        a message, and precedes the origin's later messages in the log.
+        """
+
+    @property
     def accept_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """The time at which this node accepted the message."""
 
@@ -370,6 +439,7 @@ class NodeMessage(google.protobuf.message.Message):
         origin: builtins.str = ...,
         id: builtins.int = ...,
         text: builtins.str = ...,
+        gap: global___Gap | None = ...,
         received_from: builtins.str = ...,
         accept_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         offset: builtins.int = ...,
@@ -378,8 +448,8 @@ class NodeMessage(google.protobuf.message.Message):
         node: builtins.str = ...,
         epoch: builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "destination", b"destination", "epoch", b"epoch", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "epoch", b"epoch", "gap", b"gap"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___NodeMessage = NodeMessage
@@ -864,7 +934,9 @@ class MessageFilter(google.protobuf.message.Message):
     origin: builtins.str
     """Optional. Matches only messages that were published by the node with this name."""
     kind: global___MessageKind.ValueType
-    """Optional. Matches only messages of this type."""
+    """Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+    cannot miss any unnoticed.
+    """
     conversation: builtins.str
     """Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
     `kind` must be unset or MESSAGE_KIND_PRIVATE.
@@ -2041,6 +2113,7 @@ class TraceEvent(google.protobuf.message.Message):
     PEER_FIELD_NUMBER: builtins.int
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
+    GAP_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
     ACCEPTED_FIELD_NUMBER: builtins.int
     HEADS_FIELD_NUMBER: builtins.int
@@ -2094,6 +2167,10 @@ class TraceEvent(google.protobuf.message.Message):
         """The time at which the event occurred."""
 
     @property
+    def gap(self) -> global___Gap:
+        """The skipped rumors. Set for EVENT_KIND_GAP."""
+
+    @property
     def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """The version vector that the peer sent. Set for EVENT_KIND_STATUS."""
 
@@ -2109,6 +2186,7 @@ class TraceEvent(google.protobuf.message.Message):
         peer: builtins.str = ...,
         origin: builtins.str = ...,
         id: builtins.int = ...,
+        gap: global___Gap | None = ...,
         text: builtins.str = ...,
         accepted: builtins.bool = ...,
         heads: builtins.bool = ...,
@@ -2124,8 +2202,8 @@ class TraceEvent(google.protobuf.message.Message):
         search_id: builtins.int = ...,
         search_end_reason: global___SearchEndReason.ValueType = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["found", b"found", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "chunk", b"chunk", "destination", b"destination", "file_name", b"file_name", "found", b"found", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "version_vector", b"version_vector"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["found", b"found", "gap", b"gap", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "chunk", b"chunk", "destination", b"destination", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "version_vector", b"version_vector"]) -> None: ...
 
 global___TraceEvent = TraceEvent
 

@@ -44,7 +44,43 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file peerster/v1/node.proto.
  */
 export const file_peerster_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("ChZwZWVyc3Rlci92MS9ub2RlLnByb3RvEgtwZWVyc3Rlci52MSKOAgoLTm9kZU1lc3NhZ2USJgoEa2luZBgBIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEg4KBm9yaWdpbhgCIAEoCRIKCgJpZBgDIAEoDRIMCgR0ZXh0GAQgASgJEhUKDXJlY2VpdmVkX2Zyb20YBSABKAkSLwoLYWNjZXB0X3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm9mZnNldBgHIAEoBBITCgtkZXN0aW5hdGlvbhgIIAEoCRIUCgxyZXN1bWVfdG9rZW4YCSABKAkSDAoEbm9kZRgKIAEoCRISCgVlcG9jaBgLIAEoDUgAiAEBQggKBl9lcG9jaCJTChJWZXJzaW9uVmVjdG9yRW50cnkSDgoGb3JpZ2luGAEgASgJEg8KB2xhc3RfaWQYAiABKA0SEgoFZXBvY2gYAyABKA1IAIgBAUIICgZfZXBvY2giaQoLUGFja2V0Q291bnQSDAoEa2luZBgBIAEoCRISCgpwYWNrZXRzX2luGAIgASgEEhAKCGJ5dGVzX2luGAMgASgEEhMKC3BhY2tldHNfb3V0GAQgASgEEhEKCWJ5dGVzX291dBgFIAEoBCIqCglEcm9wQ291bnQSDgoGcmVhc29uGAEgASgJEg0KBWNvdW50GAIgASgEIr4BCghDb3VudGVycxIpCgdwYWNrZXRzGAEgAygLMhgucGVlcnN0ZXIudjEuUGFja2V0Q291bnQSJQoFZHJvcHMYAiADKAsyFi5wZWVyc3Rlci52MS5Ecm9wQ291bnQSGAoQc2VuZF9lcnJvcl9jb3VudBgDIAEoBBInChpyZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudBgEIAEoBEgAiAEBQh0KG19yZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudCI0CgdTZXR0aW5nEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAESDAoEdW5pdBgDIAEoCSIQCg5HZXROb2RlUmVxdWVzdCIyCg9HZXROb2RlUmVzcG9uc2USHwoEbm9kZRgBIAEoCzIRLnBlZXJzdGVyLnYxLk5vZGUiiQMKBE5vZGUSDAoEbmFtZRgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoCRIWCg5nb3NzaXBfYWRkcmVzcxgDIAEoCRISCgp1aV9hZGRyZXNzGAQgASgJEg8KB3ZlcnNpb24YBSABKAkSEAoIc3RyYXRlZ3kYBiABKAkSJgoIc2V0dGluZ3MYByADKAsyFC5wZWVyc3Rlci52MS5TZXR0aW5nEi4KCnN0YXJ0X3RpbWUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEicKCGNvdW50ZXJzGAkgASgLMhUucGVlcnN0ZXIudjEuQ291bnRlcnMSFAoMcmVzdW1lX3Rva2VuGAogASgJEhUKDW9sZGVzdF9vZmZzZXQYCyABKAQSKQoHc3RvcmFnZRgMIAEoCzIYLnBlZXJzdGVyLnYxLk5vZGVTdG9yYWdlEiUKB3NpZ25pbmcYDSABKAsyFC5wZWVyc3Rlci52MS5TaWduaW5nEg8KB2NsdXN0ZXIYFCABKAkiNQoHU2lnbmluZxISCgpwdWJsaWNfa2V5GAEgASgJEhYKDmZvcmtlZF9vcmlnaW5zGAIgAygJIk8KC05vZGVTdG9yYWdlEhYKDmRhdGFfZGlyZWN0b3J5GAEgASgJEigKCXN5bmNfbW9kZRgCIAEoDjIVLnBlZXJzdGVyLnYxLlN5bmNNb2RlIo0BChJTZW5kTWVzc2FnZVJlcXVlc3QSDAoEdGV4dBgBIAEoCRITCgtkZXN0aW5hdGlvbhgCIAEoCRISCgpyZXF1ZXN0X2lkGAMgASgJEhQKDG1pbl9yZXBsaWNhcxgEIAEoDRIqCgd0aW1lb3V0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIkcKE1NlbmRNZXNzYWdlUmVzcG9uc2USDgoGb3JpZ2luGAEgASgJEgoKAmlkGAIgASgNEhQKDHJlc3VtZV90b2tlbhgDIAEoCSJ/ChhCYXRjaFNlbmRNZXNzYWdlc1JlcXVlc3QSDQoFdGV4dHMYASADKAkSEgoKcmVxdWVzdF9pZBgCIAEoCRIUCgxtaW5fcmVwbGljYXMYAyABKA0SKgoHdGltZW91dBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJkChlCYXRjaFNlbmRNZXNzYWdlc1Jlc3BvbnNlEg4KBm9yaWdpbhgBIAEoCRIQCghmaXJzdF9pZBgCIAEoDRIPCgdsYXN0X2lkGAMgASgNEhQKDHJlc3VtZV90b2tlbhgEIAEoCSJdCg1NZXNzYWdlRmlsdGVyEg4KBm9yaWdpbhgBIAEoCRImCgRraW5kGAIgASgOMhgucGVlcnN0ZXIudjEuTWVzc2FnZUtpbmQSFAoMY29udmVyc2F0aW9uGAMgASgJIq8BChNMaXN0TWVzc2FnZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEioKBmZpbHRlchgDIAEoCzIaLnBlZXJzdGVyLnYxLk1lc3NhZ2VGaWx0ZXISFAoMbmV3ZXN0X2ZpcnN0GAQgASgIEi8KDHdhaXRfdGltZW91dBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKGAQoUTGlzdE1lc3NhZ2VzUmVzcG9uc2USKgoIbWVzc2FnZXMYASADKAsyGC5wZWVyc3Rlci52MS5Ob2RlTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSFAoMcmVzdW1lX3Rva2VuGAMgASgJEhMKC2V4cGxhbmF0aW9uGAQgASgJIroBChJXYXRjaFJ1bW9yc1JlcXVlc3QSFAoMcmVzdW1lX3Rva2VuGAEgASgJEhYKDmZyb21fYmVnaW5uaW5nGAIgASgIEioKBmZpbHRlchgDIAEoCzIaLnBlZXJzdGVyLnYxLk1lc3NhZ2VGaWx0ZXISNAoRcHJvZ3Jlc3NfaW50ZXJ2YWwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoMYWR2YW5jZV90aW1lGAUgASgIIr8BChNXYXRjaFJ1bW9yc1Jlc3BvbnNlEi0KCnN1YnNjcmliZWQYASABKAsyFy5wZWVyc3Rlci52MS5TdWJzY3JpYmVkSAASKgoFYmF0Y2gYAiABKAsyGS5wZWVyc3Rlci52MS5NZXNzYWdlQmF0Y2hIABIuCghwcm9ncmVzcxgDIAEoCzIaLnBlZXJzdGVyLnYxLldhdGNoUHJvZ3Jlc3NIABIUCgxyZXN1bWVfdG9rZW4YBCABKAlCBwoFZXZlbnQiNQoKU3Vic2NyaWJlZBIRCglsb2dfcmVzZXQYASABKAgSFAoMdmlydHVhbF90aW1lGAIgASgIIjoKDE1lc3NhZ2VCYXRjaBIqCghtZXNzYWdlcxgBIAMoCzIYLnBlZXJzdGVyLnYxLk5vZGVNZXNzYWdlIg8KDVdhdGNoUHJvZ3Jlc3MiIQoOQWRkUGVlclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCSIyCg9BZGRQZWVyUmVzcG9uc2USHwoEcGVlchgBIAEoCzIRLnBlZXJzdGVyLnYxLlBlZXIiJAoRUmVtb3ZlUGVlclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCSIUChJSZW1vdmVQZWVyUmVzcG9uc2UiOQoQTGlzdFBlZXJzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJOChFMaXN0UGVlcnNSZXNwb25zZRIgCgVwZWVycxgBIAMoCzIRLnBlZXJzdGVyLnYxLlBlZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIs4BCgRQZWVyEg8KB2FkZHJlc3MYASABKAkSEgoKY29uZmlndXJlZBgCIAEoCBIzCg9sYXN0X2hlYXJkX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKB2RpYWxlY3QYBCABKA4yGC5wZWVyc3Rlci52MS5QZWVyRGlhbGVjdBIMCgRuYW1lGAUgASgJEjMKDHJlYWNoYWJpbGl0eRgGIAEoDjIdLnBlZXJzdGVyLnYxLlBlZXJSZWFjaGFiaWxpdHkiSQoSU2VhcmNoRmlsZXNSZXF1ZXN0EhAKCGtleXdvcmRzGAEgAygJEg4KBmJ1ZGdldBgCIAEoBBIRCglzZWFyY2hfaWQYAyABKA0iowEKE1NlYXJjaEZpbGVzUmVzcG9uc2USLQoHc3RhcnRlZBgBIAEoCzIaLnBlZXJzdGVyLnYxLlNlYXJjaFN0YXJ0ZWRIABIpCgVmb3VuZBgCIAEoCzIYLnBlZXJzdGVyLnYxLlNlYXJjaE1hdGNoSAASKQoFZW5kZWQYAyABKAsyGC5wZWVyc3Rlci52MS5TZWFyY2hFbmRlZEgAQgcKBWV2ZW50IiIKDVNlYXJjaFN0YXJ0ZWQSEQoJc2VhcmNoX2lkGAEgASgNImUKC1NlYXJjaE1hdGNoEhEKCWZpbGVfbmFtZRgBIAEoCRIQCghtZXRhaGFzaBgCIAEoCRIMCgRub2RlGAMgASgJEg4KBmNodW5rcxgEIAMoDRITCgtjaHVua19jb3VudBgFIAEoBCJVCgtTZWFyY2hFbmRlZBIsCgZyZWFzb24YASABKA4yHC5wZWVyc3Rlci52MS5TZWFyY2hFbmRSZWFzb24SGAoQZnVsbF9tYXRjaF9jb3VudBgCIAEoDSIoChNDYW5jZWxTZWFyY2hSZXF1ZXN0EhEKCXNlYXJjaF9pZBgBIAEoDSIWChRDYW5jZWxTZWFyY2hSZXNwb25zZSI6ChFMaXN0Um91dGVzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJRChJMaXN0Um91dGVzUmVzcG9uc2USIgoGcm91dGVzGAEgAygLMhIucGVlcnN0ZXIudjEuUm91dGUSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEFubm91bmNlUm91dGVSZXF1ZXN0IhcKFUFubm91bmNlUm91dGVSZXNwb25zZSJACgVSb3V0ZRITCgtkZXN0aW5hdGlvbhgBIAEoCRIQCghuZXh0X2hvcBgCIAEoCRIQCghydW1vcl9pZBgDIAEoDSJNChBTaGFyZUZpbGVSZXF1ZXN0Eg4KBHBhdGgYASABKAlIABIOCgRuYW1lGAIgASgJSAASDgoEZGF0YRgDIAEoDEgAQgkKB2NvbnRlbnQiOAoRU2hhcmVGaWxlUmVzcG9uc2USIwoEZmlsZRgBIAEoCzIVLnBlZXJzdGVyLnYxLk5vZGVGaWxlIm8KCE5vZGVGaWxlEgwKBG5hbWUYASABKAkSEAoIbWV0YWhhc2gYAiABKAkSEgoKc2l6ZV9ieXRlcxgDIAEoBBITCgtjaHVua19jb3VudBgEIAEoBBIaChJzdG9yZWRfY2h1bmtfY291bnQYBSABKAQiOQoQTGlzdEZpbGVzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJSChFMaXN0RmlsZXNSZXNwb25zZRIkCgVmaWxlcxgBIAMoCzIVLnBlZXJzdGVyLnYxLk5vZGVGaWxlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJGChNEb3dubG9hZEZpbGVSZXF1ZXN0EhAKCG1ldGFoYXNoGAEgASgJEgwKBG5hbWUYAiABKAkSDwoHc291cmNlcxgDIAMoCSKqAQoURG93bmxvYWRGaWxlUmVzcG9uc2USLwoHc3RhcnRlZBgBIAEoCzIcLnBlZXJzdGVyLnYxLkRvd25sb2FkU3RhcnRlZEgAEjEKCHByb2dyZXNzGAIgASgLMh0ucGVlcnN0ZXIudjEuRG93bmxvYWRQcm9ncmVzc0gAEiUKBGZpbGUYAyABKAsyFS5wZWVyc3Rlci52MS5Ob2RlRmlsZUgAQgcKBWV2ZW50Ih8KD0Rvd25sb2FkU3RhcnRlZBIMCgRuYW1lGAEgASgJIqMBChBEb3dubG9hZFByb2dyZXNzEhoKEnN0b3JlZF9jaHVua19jb3VudBgBIAEoBBITCgtjaHVua19jb3VudBgCIAEoBBIWCg5yZWNlaXZlZF9ieXRlcxgDIAEoBBIYChBieXRlc19wZXJfc2Vjb25kGAQgASgBEiwKB3NvdXJjZXMYBSADKAsyGy5wZWVyc3Rlci52MS5Eb3dubG9hZFNvdXJjZSJJCg5Eb3dubG9hZFNvdXJjZRIMCgRuYW1lGAEgASgJEhMKC2Jsb2NrX2NvdW50GAIgASgEEhQKDHVucmVzcG9uc2l2ZRgDIAEoCCIjCg9SZWFkRmlsZVJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkiIAoQUmVhZEZpbGVSZXNwb25zZRIMCgRkYXRhGAEgASgMIikKFUNhbmNlbERvd25sb2FkUmVxdWVzdBIQCghtZXRhaGFzaBgBIAEoCSIYChZDYW5jZWxEb3dubG9hZFJlc3BvbnNlIhkKF0dldFZlcnNpb25WZWN0b3JSZXF1ZXN0IlMKGEdldFZlcnNpb25WZWN0b3JSZXNwb25zZRI3Cg52ZXJzaW9uX3ZlY3RvchgBIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeSJ5ChJBd2FpdFJ1bW9yc1JlcXVlc3QSNwoOdmVyc2lvbl92ZWN0b3IYASADKAsyHy5wZWVyc3Rlci52MS5WZXJzaW9uVmVjdG9yRW50cnkSKgoHdGltZW91dBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJOChNBd2FpdFJ1bW9yc1Jlc3BvbnNlEjcKDnZlcnNpb25fdmVjdG9yGAEgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5IjsKEldhdGNoRXZlbnRzUmVxdWVzdBIlCgVraW5kcxgBIAMoDjIWLnBlZXJzdGVyLnYxLkV2ZW50S2luZCKXAQoTV2F0Y2hFdmVudHNSZXNwb25zZRItCgpzdWJzY3JpYmVkGAEgASgLMhcucGVlcnN0ZXIudjEuU3Vic2NyaWJlZEgAEigKBWV2ZW50GAIgASgLMhcucGVlcnN0ZXIudjEuVHJhY2VFdmVudEgAEhwKEm1pc3NlZF9ldmVudF9jb3VudBgDIAEoBEgAQgkKB3BheWxvYWQi4wMKClRyYWNlRXZlbnQSJAoEa2luZBgBIAEoDjIWLnBlZXJzdGVyLnYxLkV2ZW50S2luZBIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIMCgRwZWVyGAMgASgJEg4KBm9yaWdpbhgEIAEoCRIKCgJpZBgFIAEoDRIMCgR0ZXh0GAYgASgJEhAKCGFjY2VwdGVkGAcgASgIEg0KBWhlYWRzGAggASgIEjcKDnZlcnNpb25fdmVjdG9yGAkgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5Eg4KBnJlYXNvbhgKIAEoCRISCgpzaXplX2J5dGVzGAsgASgNEhMKC2Rlc3RpbmF0aW9uGAwgASgJEhEKCWhvcF9saW1pdBgNIAEoDRIRCglmaWxlX25hbWUYDiABKAkSEAoIbWV0YWhhc2gYDyABKAkSDQoFY2h1bmsYECABKAQSJwoFZm91bmQYESABKAsyGC5wZWVyc3Rlci52MS5TZWFyY2hNYXRjaBIRCglzZWFyY2hfaWQYEiABKA0SNwoRc2VhcmNoX2VuZF9yZWFzb24YEyABKA4yHC5wZWVyc3Rlci52MS5TZWFyY2hFbmRSZWFzb24iEQoPU2h1dGRvd25SZXF1ZXN0IhIKEFNodXRkb3duUmVzcG9uc2UqdgoLTWVzc2FnZUtpbmQSHAoYTUVTU0FHRV9LSU5EX1VOU1BFQ0lGSUVEEAASFgoSTUVTU0FHRV9LSU5EX1JVTU9SEAESFwoTTUVTU0FHRV9LSU5EX1NJTVBMRRACEhgKFE1FU1NBR0VfS0lORF9QUklWQVRFEAMqUwoIU3luY01vZGUSGQoVU1lOQ19NT0RFX1VOU1BFQ0lGSUVEEAASFAoQU1lOQ19NT0RFX0FMV0FZUxABEhYKElNZTkNfTU9ERV9JTlRFUlZBTBACKnsKC1BlZXJEaWFsZWN0EhwKGFBFRVJfRElBTEVDVF9VTlNQRUNJRklFRBAAEhcKE1BFRVJfRElBTEVDVF9DT1VSU0UQARIaChZQRUVSX0RJQUxFQ1RfUkVGRVJFTkNFEAISGQoVUEVFUl9ESUFMRUNUX1BFRVJTVEVSEAMqmAEKEFBlZXJSZWFjaGFiaWxpdHkSIQodUEVFUl9SRUFDSEFCSUxJVFlfVU5TUEVDSUZJRUQQABIfChtQRUVSX1JFQUNIQUJJTElUWV9SRUFDSEFCTEUQARIhCh1QRUVSX1JFQUNIQUJJTElUWV9VTlJFQUNIQUJMRRACEh0KGVBFRVJfUkVBQ0hBQklMSVRZX1VOS05PV04QAyqSAQoPU2VhcmNoRW5kUmVhc29uEiEKHVNFQVJDSF9FTkRfUkVBU09OX1VOU1BFQ0lGSUVEEAASGwoXU0VBUkNIX0VORF9SRUFTT05fRk9VTkQQARIfChtTRUFSQ0hfRU5EX1JFQVNPTl9FWEhBVVNURUQQAhIeChpTRUFSQ0hfRU5EX1JFQVNPTl9DQU5DRUxFRBADKv4ECglFdmVudEtpbmQSGgoWRVZFTlRfS0lORF9VTlNQRUNJRklFRBAAEhUKEUVWRU5UX0tJTkRfQ0xJRU5UEAESFQoRRVZFTlRfS0lORF9TSU1QTEUQAhIUChBFVkVOVF9LSU5EX1JVTU9SEAMSFQoRRVZFTlRfS0lORF9TVEFUVVMQBBIYChRFVkVOVF9LSU5EX01PTkdFUklORxAFEhMKD0VWRU5UX0tJTkRfQ09JThAGEhYKEkVWRU5UX0tJTkRfSU5fU1lOQxAHEh4KGkVWRU5UX0tJTkRfUEVFUl9ESVNDT1ZFUkVEEAgSGwoXRVZFTlRfS0lORF9QRUVSX1JFTU9WRUQQCRIYChRFVkVOVF9LSU5EX0NPTExJU0lPThAKEhYKEkVWRU5UX0tJTkRfRFJPUFBFRBALEhcKE0VWRU5UX0tJTkRfUkVMRUFTRUQQDBIUChBFVkVOVF9LSU5EX1JPVVRFEA0SFgoSRVZFTlRfS0lORF9QUklWQVRFEA4SGgoWRVZFTlRfS0lORF9ET1dOTE9BRElORxAPEhwKGEVWRU5UX0tJTkRfUkVDT05TVFJVQ1RFRBAQEh4KGkVWRU5UX0tJTkRfRE9XTkxPQURfRkFJTEVEEBESFAoQRVZFTlRfS0lORF9GT1VORBASEh4KGkVWRU5UX0tJTkRfU0VBUkNIX0ZJTklTSEVEEBMSGwoXRVZFTlRfS0lORF9TRUFSQ0hfRU5ERUQQFBIcChhFVkVOVF9LSU5EX05BTUVfQ09ORkxJQ1QQFRIVChFFVkVOVF9LSU5EX0ZPUktFRBAWEhsKF0VWRU5UX0tJTkRfUk9VVEVfUkVQQUlSEBcyyg0KC05vZGVTZXJ2aWNlEkQKB0dldE5vZGUSGy5wZWVyc3Rlci52MS5HZXROb2RlUmVxdWVzdBocLnBlZXJzdGVyLnYxLkdldE5vZGVSZXNwb25zZRJQCgtTZW5kTWVzc2FnZRIfLnBlZXJzdGVyLnYxLlNlbmRNZXNzYWdlUmVxdWVzdBogLnBlZXJzdGVyLnYxLlNlbmRNZXNzYWdlUmVzcG9uc2USYgoRQmF0Y2hTZW5kTWVzc2FnZXMSJS5wZWVyc3Rlci52MS5CYXRjaFNlbmRNZXNzYWdlc1JlcXVlc3QaJi5wZWVyc3Rlci52MS5CYXRjaFNlbmRNZXNzYWdlc1Jlc3BvbnNlElMKDExpc3RNZXNzYWdlcxIgLnBlZXJzdGVyLnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaIS5wZWVyc3Rlci52MS5MaXN0TWVzc2FnZXNSZXNwb25zZRJSCgtXYXRjaFJ1bW9ycxIfLnBlZXJzdGVyLnYxLldhdGNoUnVtb3JzUmVxdWVzdBogLnBlZXJzdGVyLnYxLldhdGNoUnVtb3JzUmVzcG9uc2UwARJECgdBZGRQZWVyEhsucGVlcnN0ZXIudjEuQWRkUGVlclJlcXVlc3QaHC5wZWVyc3Rlci52MS5BZGRQZWVyUmVzcG9uc2USTQoKUmVtb3ZlUGVlchIeLnBlZXJzdGVyLnYxLlJlbW92ZVBlZXJSZXF1ZXN0Gh8ucGVlcnN0ZXIudjEuUmVtb3ZlUGVlclJlc3BvbnNlEkoKCUxpc3RQZWVycxIdLnBlZXJzdGVyLnYxLkxpc3RQZWVyc1JlcXVlc3QaHi5wZWVyc3Rlci52MS5MaXN0UGVlcnNSZXNwb25zZRJSCgtTZWFyY2hGaWxlcxIfLnBlZXJzdGVyLnYxLlNlYXJjaEZpbGVzUmVxdWVzdBogLnBlZXJzdGVyLnYxLlNlYXJjaEZpbGVzUmVzcG9uc2UwARJTCgxDYW5jZWxTZWFyY2gSIC5wZWVyc3Rlci52MS5DYW5jZWxTZWFyY2hSZXF1ZXN0GiEucGVlcnN0ZXIudjEuQ2FuY2VsU2VhcmNoUmVzcG9uc2USTQoKTGlzdFJvdXRlcxIeLnBlZXJzdGVyLnYxLkxpc3RSb3V0ZXNSZXF1ZXN0Gh8ucGVlcnN0ZXIudjEuTGlzdFJvdXRlc1Jlc3BvbnNlElYKDUFubm91bmNlUm91dGUSIS5wZWVyc3Rlci52MS5Bbm5vdW5jZVJvdXRlUmVxdWVzdBoiLnBlZXJzdGVyLnYxLkFubm91bmNlUm91dGVSZXNwb25zZRJMCglTaGFyZUZpbGUSHS5wZWVyc3Rlci52MS5TaGFyZUZpbGVSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuU2hhcmVGaWxlUmVzcG9uc2UoARJKCglMaXN0RmlsZXMSHS5wZWVyc3Rlci52MS5MaXN0RmlsZXNSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuTGlzdEZpbGVzUmVzcG9uc2USVQoMRG93bmxvYWRGaWxlEiAucGVlcnN0ZXIudjEuRG93bmxvYWRGaWxlUmVxdWVzdBohLnBlZXJzdGVyLnYxLkRvd25sb2FkRmlsZVJlc3BvbnNlMAESSQoIUmVhZEZpbGUSHC5wZWVyc3Rlci52MS5SZWFkRmlsZVJlcXVlc3QaHS5wZWVyc3Rlci52MS5SZWFkRmlsZVJlc3BvbnNlMAESWQoOQ2FuY2VsRG93bmxvYWQSIi5wZWVyc3Rlci52MS5DYW5jZWxEb3dubG9hZFJlcXVlc3QaIy5wZWVyc3Rlci52MS5DYW5jZWxEb3dubG9hZFJlc3BvbnNlEl8KEEdldFZlcnNpb25WZWN0b3ISJC5wZWVyc3Rlci52MS5HZXRWZXJzaW9uVmVjdG9yUmVxdWVzdBolLnBlZXJzdGVyLnYxLkdldFZlcnNpb25WZWN0b3JSZXNwb25zZRJQCgtBd2FpdFJ1bW9ycxIfLnBlZXJzdGVyLnYxLkF3YWl0UnVtb3JzUmVxdWVzdBogLnBlZXJzdGVyLnYxLkF3YWl0UnVtb3JzUmVzcG9uc2USUgoLV2F0Y2hFdmVudHMSHy5wZWVyc3Rlci52MS5XYXRjaEV2ZW50c1JlcXVlc3QaIC5wZWVyc3Rlci52MS5XYXRjaEV2ZW50c1Jlc3BvbnNlMAESRwoIU2h1dGRvd24SHC5wZWVyc3Rlci52MS5TaHV0ZG93blJlcXVlc3QaHS5wZWVyc3Rlci52MS5TaHV0ZG93blJlc3BvbnNlQlIKD2NvbS5wZWVyc3Rlci52MUIJTm9kZVByb3RvUAFaMmdpdGh1Yi5jb20vcGVlcnN0ZXIvcGVlcnN0ZXIvY2xpZW50cy9nby9wZWVyc3RlcnYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChZwZWVyc3Rlci92MS9ub2RlLnByb3RvEgtwZWVyc3Rlci52MSJQCgNHYXASEAoIZmlyc3RfaWQYASABKA0SDwoHbGFzdF9pZBgCIAEoDRImCgZyZWFzb24YAyABKA4yFi5wZWVyc3Rlci52MS5HYXBSZWFzb24irQIKC05vZGVNZXNzYWdlEiYKBGtpbmQYASABKA4yGC5wZWVyc3Rlci52MS5NZXNzYWdlS2luZBIOCgZvcmlnaW4YAiABKAkSCgoCaWQYAyABKA0SDAoEdGV4dBgEIAEoCRIdCgNnYXAYFCABKAsyEC5wZWVyc3Rlci52MS5HYXASFQoNcmVjZWl2ZWRfZnJvbRgFIAEoCRIvCgthY2NlcHRfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb2Zmc2V0GAcgASgEEhMKC2Rlc3RpbmF0aW9uGAggASgJEhQKDHJlc3VtZV90b2tlbhgJIAEoCRIMCgRub2RlGAogASgJEhIKBWVwb2NoGAsgASgNSACIAQFCCAoGX2Vwb2NoIlMKElZlcnNpb25WZWN0b3JFbnRyeRIOCgZvcmlnaW4YASABKAkSDwoHbGFzdF9pZBgCIAEoDRISCgVlcG9jaBgDIAEoDUgAiAEBQggKBl9lcG9jaCJpCgtQYWNrZXRDb3VudBIMCgRraW5kGAEgASgJEhIKCnBhY2tldHNfaW4YAiABKAQSEAoIYnl0ZXNfaW4YAyABKAQSEwoLcGFja2V0c19vdXQYBCABKAQSEQoJYnl0ZXNfb3V0GAUgASgEIioKCURyb3BDb3VudBIOCgZyZWFzb24YASABKAkSDQoFY291bnQYAiABKAQivgEKCENvdW50ZXJzEikKB3BhY2tldHMYASADKAsyGC5wZWVyc3Rlci52MS5QYWNrZXRDb3VudBIlCgVkcm9wcxgCIAMoCzIWLnBlZXJzdGVyLnYxLkRyb3BDb3VudBIYChBzZW5kX2Vycm9yX2NvdW50GAMgASgEEicKGnJlY2VpdmVfYnVmZmVyX2Vycm9yX2NvdW50GAQgASgESACIAQFCHQobX3JlY2VpdmVfYnVmZmVyX2Vycm9yX2NvdW50IjQKB1NldHRpbmcSDAoEbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoARIMCgR1bml0GAMgASgJIhAKDkdldE5vZGVSZXF1ZXN0IjIKD0dldE5vZGVSZXNwb25zZRIfCgRub2RlGAEgASgLMhEucGVlcnN0ZXIudjEuTm9kZSKJAwoETm9kZRIMCgRuYW1lGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgJEhYKDmdvc3NpcF9hZGRyZXNzGAMgASgJEhIKCnVpX2FkZHJlc3MYBCABKAkSDwoHdmVyc2lvbhgFIAEoCRIQCghzdHJhdGVneRgGIAEoCRImCghzZXR0aW5ncxgHIAMoCzIULnBlZXJzdGVyLnYxLlNldHRpbmcSLgoKc3RhcnRfdGltZRgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJwoIY291bnRlcnMYCSABKAsyFS5wZWVyc3Rlci52MS5Db3VudGVycxIUCgxyZXN1bWVfdG9rZW4YCiABKAkSFQoNb2xkZXN0X29mZnNldBgLIAEoBBIpCgdzdG9yYWdlGAwgASgLMhgucGVlcnN0ZXIudjEuTm9kZVN0b3JhZ2USJQoHc2lnbmluZxgNIAEoCzIULnBlZXJzdGVyLnYxLlNpZ25pbmcSDwoHY2x1c3RlchgUIAEoCSI1CgdTaWduaW5nEhIKCnB1YmxpY19rZXkYASABKAkSFgoOZm9ya2VkX29yaWdpbnMYAiADKAkiTwoLTm9kZVN0b3JhZ2USFgoOZGF0YV9kaXJlY3RvcnkYASABKAkSKAoJc3luY19tb2RlGAIgASgOMhUucGVlcnN0ZXIudjEuU3luY01vZGUijQEKElNlbmRNZXNzYWdlUmVxdWVzdBIMCgR0ZXh0GAEgASgJEhMKC2Rlc3RpbmF0aW9uGAIgASgJEhIKCnJlcXVlc3RfaWQYAyABKAkSFAoMbWluX3JlcGxpY2FzGAQgASgNEioKB3RpbWVvdXQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iRwoTU2VuZE1lc3NhZ2VSZXNwb25zZRIOCgZvcmlnaW4YASABKAkSCgoCaWQYAiABKA0SFAoMcmVzdW1lX3Rva2VuGAMgASgJIn8KGEJhdGNoU2VuZE1lc3NhZ2VzUmVxdWVzdBINCgV0ZXh0cxgBIAMoCRISCgpyZXF1ZXN0X2lkGAIgASgJEhQKDG1pbl9yZXBsaWNhcxgDIAEoDRIqCgd0aW1lb3V0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImQKGUJhdGNoU2VuZE1lc3NhZ2VzUmVzcG9uc2USDgoGb3JpZ2luGAEgASgJEhAKCGZpcnN0X2lkGAIgASgNEg8KB2xhc3RfaWQYAyABKA0SFAoMcmVzdW1lX3Rva2VuGAQgASgJIl0KDU1lc3NhZ2VGaWx0ZXISDgoGb3JpZ2luGAEgASgJEiYKBGtpbmQYAiABKA4yGC5wZWVyc3Rlci52MS5NZXNzYWdlS2luZBIUCgxjb252ZXJzYXRpb24YAyABKAkirwEKE0xpc3RNZXNzYWdlc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSKgoGZmlsdGVyGAMgASgLMhoucGVlcnN0ZXIudjEuTWVzc2FnZUZpbHRlchIUCgxuZXdlc3RfZmlyc3QYBCABKAgSLwoMd2FpdF90aW1lb3V0GAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIoYBChRMaXN0TWVzc2FnZXNSZXNwb25zZRIqCghtZXNzYWdlcxgBIAMoCzIYLnBlZXJzdGVyLnYxLk5vZGVNZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIUCgxyZXN1bWVfdG9rZW4YAyABKAkSEwoLZXhwbGFuYXRpb24YBCABKAkiugEKEldhdGNoUnVtb3JzUmVxdWVzdBIUCgxyZXN1bWVfdG9rZW4YASABKAkSFgoOZnJvbV9iZWdpbm5pbmcYAiABKAgSKgoGZmlsdGVyGAMgASgLMhoucGVlcnN0ZXIudjEuTWVzc2FnZUZpbHRlchI0ChFwcm9ncmVzc19pbnRlcnZhbBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxhZHZhbmNlX3RpbWUYBSABKAgivwEKE1dhdGNoUnVtb3JzUmVzcG9uc2USLQoKc3Vic2NyaWJlZBgBIAEoCzIXLnBlZXJzdGVyLnYxLlN1YnNjcmliZWRIABIqCgViYXRjaBgCIAEoCzIZLnBlZXJzdGVyLnYxLk1lc3NhZ2VCYXRjaEgAEi4KCHByb2dyZXNzGAMgASgLMhoucGVlcnN0ZXIudjEuV2F0Y2hQcm9ncmVzc0gAEhQKDHJlc3VtZV90b2tlbhgEIAEoCUIHCgVldmVudCI1CgpTdWJzY3JpYmVkEhEKCWxvZ19yZXNldBgBIAEoCBIUCgx2aXJ0dWFsX3RpbWUYAiABKAgiOgoMTWVzc2FnZUJhdGNoEioKCG1lc3NhZ2VzGAEgAygLMhgucGVlcnN0ZXIudjEuTm9kZU1lc3NhZ2UiDwoNV2F0Y2hQcm9ncmVzcyIhCg5BZGRQZWVyUmVxdWVzdBIPCgdhZGRyZXNzGAEgASgJIjIKD0FkZFBlZXJSZXNwb25zZRIfCgRwZWVyGAEgASgLMhEucGVlcnN0ZXIudjEuUGVlciIkChFSZW1vdmVQZWVyUmVxdWVzdBIPCgdhZGRyZXNzGAEgASgJIhQKElJlbW92ZVBlZXJSZXNwb25zZSI5ChBMaXN0UGVlcnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIk4KEUxpc3RQZWVyc1Jlc3BvbnNlEiAKBXBlZXJzGAEgAygLMhEucGVlcnN0ZXIudjEuUGVlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkizgEKBFBlZXISDwoHYWRkcmVzcxgBIAEoCRISCgpjb25maWd1cmVkGAIgASgIEjMKD2xhc3RfaGVhcmRfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoHZGlhbGVjdBgEIAEoDjIYLnBlZXJzdGVyLnYxLlBlZXJEaWFsZWN0EgwKBG5hbWUYBSABKAkSMwoMcmVhY2hhYmlsaXR5GAYgASgOMh0ucGVlcnN0ZXIudjEuUGVlclJlYWNoYWJpbGl0eSJJChJTZWFyY2hGaWxlc1JlcXVlc3QSEAoIa2V5d29yZHMYASADKAkSDgoGYnVkZ2V0GAIgASgEEhEKCXNlYXJjaF9pZBgDIAEoDSKjAQoTU2VhcmNoRmlsZXNSZXNwb25zZRItCgdzdGFydGVkGAEgASgLMhoucGVlcnN0ZXIudjEuU2VhcmNoU3RhcnRlZEgAEikKBWZvdW5kGAIgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoTWF0Y2hIABIpCgVlbmRlZBgDIAEoCzIYLnBlZXJzdGVyLnYxLlNlYXJjaEVuZGVkSABCBwoFZXZlbnQiIgoNU2VhcmNoU3RhcnRlZBIRCglzZWFyY2hfaWQYASABKA0iZQoLU2VhcmNoTWF0Y2gSEQoJZmlsZV9uYW1lGAEgASgJEhAKCG1ldGFoYXNoGAIgASgJEgwKBG5vZGUYAyABKAkSDgoGY2h1bmtzGAQgAygNEhMKC2NodW5rX2NvdW50GAUgASgEIlUKC1NlYXJjaEVuZGVkEiwKBnJlYXNvbhgBIAEoDjIcLnBlZXJzdGVyLnYxLlNlYXJjaEVuZFJlYXNvbhIYChBmdWxsX21hdGNoX2NvdW50GAIgASgNIigKE0NhbmNlbFNlYXJjaFJlcXVlc3QSEQoJc2VhcmNoX2lkGAEgASgNIhYKFENhbmNlbFNlYXJjaFJlc3BvbnNlIjoKEUxpc3RSb3V0ZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlEKEkxpc3RSb3V0ZXNSZXNwb25zZRIiCgZyb3V0ZXMYASADKAsyEi5wZWVyc3Rlci52MS5Sb3V0ZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiFgoUQW5ub3VuY2VSb3V0ZVJlcXVlc3QiFwoVQW5ub3VuY2VSb3V0ZVJlc3BvbnNlIkAKBVJvdXRlEhMKC2Rlc3RpbmF0aW9uGAEgASgJEhAKCG5leHRfaG9wGAIgASgJEhAKCHJ1bW9yX2lkGAMgASgNIk0KEFNoYXJlRmlsZVJlcXVlc3QSDgoEcGF0aBgBIAEoCUgAEg4KBG5hbWUYAiABKAlIABIOCgRkYXRhGAMgASgMSABCCQoHY29udGVudCI4ChFTaGFyZUZpbGVSZXNwb25zZRIjCgRmaWxlGAEgASgLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGUibwoITm9kZUZpbGUSDAoEbmFtZRgBIAEoCRIQCghtZXRhaGFzaBgCIAEoCRISCgpzaXplX2J5dGVzGAMgASgEEhMKC2NodW5rX2NvdW50GAQgASgEEhoKEnN0b3JlZF9jaHVua19jb3VudBgFIAEoBCI5ChBMaXN0RmlsZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlIKEUxpc3RGaWxlc1Jlc3BvbnNlEiQKBWZpbGVzGAEgAygLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGUSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIkYKE0Rvd25sb2FkRmlsZVJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkSDAoEbmFtZRgCIAEoCRIPCgdzb3VyY2VzGAMgAygJIqoBChREb3dubG9hZEZpbGVSZXNwb25zZRIvCgdzdGFydGVkGAEgASgLMhwucGVlcnN0ZXIudjEuRG93bmxvYWRTdGFydGVkSAASMQoIcHJvZ3Jlc3MYAiABKAsyHS5wZWVyc3Rlci52MS5Eb3dubG9hZFByb2dyZXNzSAASJQoEZmlsZRgDIAEoCzIVLnBlZXJzdGVyLnYxLk5vZGVGaWxlSABCBwoFZXZlbnQiHwoPRG93bmxvYWRTdGFydGVkEgwKBG5hbWUYASABKAkiowEKEERvd25sb2FkUHJvZ3Jlc3MSGgoSc3RvcmVkX2NodW5rX2NvdW50GAEgASgEEhMKC2NodW5rX2NvdW50GAIgASgEEhYKDnJlY2VpdmVkX2J5dGVzGAMgASgEEhgKEGJ5dGVzX3Blcl9zZWNvbmQYBCABKAESLAoHc291cmNlcxgFIAMoCzIbLnBlZXJzdGVyLnYxLkRvd25sb2FkU291cmNlIkkKDkRvd25sb2FkU291cmNlEgwKBG5hbWUYASABKAkSEwoLYmxvY2tfY291bnQYAiABKAQSFAoMdW5yZXNwb25zaXZlGAMgASgIIiMKD1JlYWRGaWxlUmVxdWVzdBIQCghtZXRhaGFzaBgBIAEoCSIgChBSZWFkRmlsZVJlc3BvbnNlEgwKBGRhdGEYASABKAwiKQoVQ2FuY2VsRG93bmxvYWRSZXF1ZXN0EhAKCG1ldGFoYXNoGAEgASgJIhgKFkNhbmNlbERvd25sb2FkUmVzcG9uc2UiGQoXR2V0VmVyc2lvblZlY3RvclJlcXVlc3QiUwoYR2V0VmVyc2lvblZlY3RvclJlc3BvbnNlEjcKDnZlcnNpb25fdmVjdG9yGAEgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5InkKEkF3YWl0UnVtb3JzUmVxdWVzdBI3Cg52ZXJzaW9uX3ZlY3RvchgBIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeRIqCgd0aW1lb3V0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIk4KE0F3YWl0UnVtb3JzUmVzcG9uc2USNwoOdmVyc2lvbl92ZWN0b3IYASADKAsyHy5wZWVyc3Rlci52MS5WZXJzaW9uVmVjdG9yRW50cnkiOwoSV2F0Y2hFdmVudHNSZXF1ZXN0EiUKBWtpbmRzGAEgAygOMhYucGVlcnN0ZXIudjEuRXZlbnRLaW5kIpcBChNXYXRjaEV2ZW50c1Jlc3BvbnNlEi0KCnN1YnNjcmliZWQYASABKAsyFy5wZWVyc3Rlci52MS5TdWJzY3JpYmVkSAASKAoFZXZlbnQYAiABKAsyFy5wZWVyc3Rlci52MS5UcmFjZUV2ZW50SAASHAoSbWlzc2VkX2V2ZW50X2NvdW50GAMgASgESABCCQoHcGF5bG9hZCKCBAoKVHJhY2VFdmVudBIkCgRraW5kGAEgASgOMhYucGVlcnN0ZXIudjEuRXZlbnRLaW5kEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHBlZXIYAyABKAkSDgoGb3JpZ2luGAQgASgJEgoKAmlkGAUgASgNEh0KA2dhcBgeIAEoCzIQLnBlZXJzdGVyLnYxLkdhcBIMCgR0ZXh0GAYgASgJEhAKCGFjY2VwdGVkGAcgASgIEg0KBWhlYWRzGAggASgIEjcKDnZlcnNpb25fdmVjdG9yGAkgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5Eg4KBnJlYXNvbhgKIAEoCRISCgpzaXplX2J5dGVzGAsgASgNEhMKC2Rlc3RpbmF0aW9uGAwgASgJEhEKCWhvcF9saW1pdBgNIAEoDRIRCglmaWxlX25hbWUYDiABKAkSEAoIbWV0YWhhc2gYDyABKAkSDQoFY2h1bmsYECABKAQSJwoFZm91bmQYESABKAsyGC5wZWVyc3Rlci52MS5TZWFyY2hNYXRjaBIRCglzZWFyY2hfaWQYEiABKA0SNwoRc2VhcmNoX2VuZF9yZWFzb24YEyABKA4yHC5wZWVyc3Rlci52MS5TZWFyY2hFbmRSZWFzb24iEQoPU2h1dGRvd25SZXF1ZXN0IhIKEFNodXRkb3duUmVzcG9uc2UqjAEKC01lc3NhZ2VLaW5kEhwKGE1FU1NBR0VfS0lORF9VTlNQRUNJRklFRBAAEhYKEk1FU1NBR0VfS0lORF9SVU1PUhABEhcKE01FU1NBR0VfS0lORF9TSU1QTEUQAhIYChRNRVNTQUdFX0tJTkRfUFJJVkFURRADEhQKEE1FU1NBR0VfS0lORF9HQVAQBCpcCglHYXBSZWFzb24SGgoWR0FQX1JFQVNPTl9VTlNQRUNJRklFRBAAEhoKFkdBUF9SRUFTT05fVU5BVkFJTEFCTEUQARIXChNHQVBfUkVBU09OX0RFQ0xJTkVEEAIqUwoIU3luY01vZGUSGQoVU1lOQ19NT0RFX1VOU1BFQ0lGSUVEEAASFAoQU1lOQ19NT0RFX0FMV0FZUxABEhYKElNZTkNfTU9ERV9JTlRFUlZBTBACKnsKC1BlZXJEaWFsZWN0EhwKGFBFRVJfRElBTEVDVF9VTlNQRUNJRklFRBAAEhcKE1BFRVJfRElBTEVDVF9DT1VSU0UQARIaChZQRUVSX0RJQUxFQ1RfUkVGRVJFTkNFEAISGQoVUEVFUl9ESUFMRUNUX1BFRVJTVEVSEAMqmAEKEFBlZXJSZWFjaGFiaWxpdHkSIQodUEVFUl9SRUFDSEFCSUxJVFlfVU5TUEVDSUZJRUQQABIfChtQRUVSX1JFQUNIQUJJTElUWV9SRUFDSEFCTEUQARIhCh1QRUVSX1JFQUNIQUJJTElUWV9VTlJFQUNIQUJMRRACEh0KGVBFRVJfUkVBQ0hBQklMSVRZX1VOS05PV04QAyqSAQoPU2VhcmNoRW5kUmVhc29uEiEKHVNFQVJDSF9FTkRfUkVBU09OX1VOU1BFQ0lGSUVEEAASGwoXU0VBUkNIX0VORF9SRUFTT05fRk9VTkQQARIfChtTRUFSQ0hfRU5EX1JFQVNPTl9FWEhBVVNURUQQAhIeChpTRUFSQ0hfRU5EX1JFQVNPTl9DQU5DRUxFRBADKpIFCglFdmVudEtpbmQSGgoWRVZFTlRfS0lORF9VTlNQRUNJRklFRBAAEhUKEUVWRU5UX0tJTkRfQ0xJRU5UEAESFQoRRVZFTlRfS0lORF9TSU1QTEUQAhIUChBFVkVOVF9LSU5EX1JVTU9SEAMSFQoRRVZFTlRfS0lORF9TVEFUVVMQBBIYChRFVkVOVF9LSU5EX01PTkdFUklORxAFEhMKD0VWRU5UX0tJTkRfQ09JThAGEhYKEkVWRU5UX0tJTkRfSU5fU1lOQxAHEh4KGkVWRU5UX0tJTkRfUEVFUl9ESVNDT1ZFUkVEEAgSGwoXRVZFTlRfS0lORF9QRUVSX1JFTU9WRUQQCRIYChRFVkVOVF9LSU5EX0NPTExJU0lPThAKEhYKEkVWRU5UX0tJTkRfRFJPUFBFRBALEhcKE0VWRU5UX0tJTkRfUkVMRUFTRUQQDBIUChBFVkVOVF9LSU5EX1JPVVRFEA0SFgoSRVZFTlRfS0lORF9QUklWQVRFEA4SGgoWRVZFTlRfS0lORF9ET1dOTE9BRElORxAPEhwKGEVWRU5UX0tJTkRfUkVDT05TVFJVQ1RFRBAQEh4KGkVWRU5UX0tJTkRfRE9XTkxPQURfRkFJTEVEEBESFAoQRVZFTlRfS0lORF9GT1VORBASEh4KGkVWRU5UX0tJTkRfU0VBUkNIX0ZJTklTSEVEEBMSGwoXRVZFTlRfS0lORF9TRUFSQ0hfRU5ERUQQFBIcChhFVkVOVF9LSU5EX05BTUVfQ09ORkxJQ1QQFRIVChFFVkVOVF9LSU5EX0ZPUktFRBAWEhsKF0VWRU5UX0tJTkRfUk9VVEVfUkVQQUlSEBcSEgoORVZFTlRfS0lORF9HQVAQGDLKDQoLTm9kZVNlcnZpY2USRAoHR2V0Tm9kZRIbLnBlZXJzdGVyLnYxLkdldE5vZGVSZXF1ZXN0GhwucGVlcnN0ZXIudjEuR2V0Tm9kZVJlc3BvbnNlElAKC1NlbmRNZXNzYWdlEh8ucGVlcnN0ZXIudjEuU2VuZE1lc3NhZ2VSZXF1ZXN0GiAucGVlcnN0ZXIudjEuU2VuZE1lc3NhZ2VSZXNwb25zZRJiChFCYXRjaFNlbmRNZXNzYWdlcxIlLnBlZXJzdGVyLnYxLkJhdGNoU2VuZE1lc3NhZ2VzUmVxdWVzdBomLnBlZXJzdGVyLnYxLkJhdGNoU2VuZE1lc3NhZ2VzUmVzcG9uc2USUwoMTGlzdE1lc3NhZ2VzEiAucGVlcnN0ZXIudjEuTGlzdE1lc3NhZ2VzUmVxdWVzdBohLnBlZXJzdGVyLnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlElIKC1dhdGNoUnVtb3JzEh8ucGVlcnN0ZXIudjEuV2F0Y2hSdW1vcnNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuV2F0Y2hSdW1vcnNSZXNwb25zZTABEkQKB0FkZFBlZXISGy5wZWVyc3Rlci52MS5BZGRQZWVyUmVxdWVzdBocLnBlZXJzdGVyLnYxLkFkZFBlZXJSZXNwb25zZRJNCgpSZW1vdmVQZWVyEh4ucGVlcnN0ZXIudjEuUmVtb3ZlUGVlclJlcXVlc3QaHy5wZWVyc3Rlci52MS5SZW1vdmVQZWVyUmVzcG9uc2USSgoJTGlzdFBlZXJzEh0ucGVlcnN0ZXIudjEuTGlzdFBlZXJzUmVxdWVzdBoeLnBlZXJzdGVyLnYxLkxpc3RQZWVyc1Jlc3BvbnNlElIKC1NlYXJjaEZpbGVzEh8ucGVlcnN0ZXIudjEuU2VhcmNoRmlsZXNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuU2VhcmNoRmlsZXNSZXNwb25zZTABElMKDENhbmNlbFNlYXJjaBIgLnBlZXJzdGVyLnYxLkNhbmNlbFNlYXJjaFJlcXVlc3QaIS5wZWVyc3Rlci52MS5DYW5jZWxTZWFyY2hSZXNwb25zZRJNCgpMaXN0Um91dGVzEh4ucGVlcnN0ZXIudjEuTGlzdFJvdXRlc1JlcXVlc3QaHy5wZWVyc3Rlci52MS5MaXN0Um91dGVzUmVzcG9uc2USVgoNQW5ub3VuY2VSb3V0ZRIhLnBlZXJzdGVyLnYxLkFubm91bmNlUm91dGVSZXF1ZXN0GiIucGVlcnN0ZXIudjEuQW5ub3VuY2VSb3V0ZVJlc3BvbnNlEkwKCVNoYXJlRmlsZRIdLnBlZXJzdGVyLnYxLlNoYXJlRmlsZVJlcXVlc3QaHi5wZWVyc3Rlci52MS5TaGFyZUZpbGVSZXNwb25zZSgBEkoKCUxpc3RGaWxlcxIdLnBlZXJzdGVyLnYxLkxpc3RGaWxlc1JlcXVlc3QaHi5wZWVyc3Rlci52MS5MaXN0RmlsZXNSZXNwb25zZRJVCgxEb3dubG9hZEZpbGUSIC5wZWVyc3Rlci52MS5Eb3dubG9hZEZpbGVSZXF1ZXN0GiEucGVlcnN0ZXIudjEuRG93bmxvYWRGaWxlUmVzcG9uc2UwARJJCghSZWFkRmlsZRIcLnBlZXJzdGVyLnYxLlJlYWRGaWxlUmVxdWVzdBodLnBlZXJzdGVyLnYxLlJlYWRGaWxlUmVzcG9uc2UwARJZCg5DYW5jZWxEb3dubG9hZBIiLnBlZXJzdGVyLnYxLkNhbmNlbERvd25sb2FkUmVxdWVzdBojLnBlZXJzdGVyLnYxLkNhbmNlbERvd25sb2FkUmVzcG9uc2USXwoQR2V0VmVyc2lvblZlY3RvchIkLnBlZXJzdGVyLnYxLkdldFZlcnNpb25WZWN0b3JSZXF1ZXN0GiUucGVlcnN0ZXIudjEuR2V0VmVyc2lvblZlY3RvclJlc3BvbnNlElAKC0F3YWl0UnVtb3JzEh8ucGVlcnN0ZXIudjEuQXdhaXRSdW1vcnNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuQXdhaXRSdW1vcnNSZXNwb25zZRJSCgtXYXRjaEV2ZW50cxIfLnBlZXJzdGVyLnYxLldhdGNoRXZlbnRzUmVxdWVzdBogLnBlZXJzdGVyLnYxLldhdGNoRXZlbnRzUmVzcG9uc2UwARJHCghTaHV0ZG93bhIcLnBlZXJzdGVyLnYxLlNodXRkb3duUmVxdWVzdBodLnBlZXJzdGVyLnYxLlNodXRkb3duUmVzcG9uc2VCUgoPY29tLnBlZXJzdGVyLnYxQglOb2RlUHJvdG9QAVoyZ2l0aHViLmNvbS9wZWVyc3Rlci9wZWVyc3Rlci9jbGllbnRzL2dvL3BlZXJzdGVydjFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+
+/**
+ * A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
+ * belong to route rumors, which have no payload.
+ *
+ * @generated from message peerster.v1.Gap
+ */
+export type Gap = Message<"peerster.v1.Gap"> & {
+  /**
+   * The first skipped ID.
+   *
+   * @generated from field: uint32 first_id = 1;
+   */
+  firstId: number;
+
+  /**
+   * The last skipped ID. The origin's next message has a higher ID.
+   *
+   * @generated from field: uint32 last_id = 2;
+   */
+  lastId: number;
+
+  /**
+   * The reason why the rumors were skipped.
+   *
+   * @generated from field: peerster.v1.GapReason reason = 3;
+   */
+  reason: GapReason;
+};
+
+/**
+ * Describes the message peerster.v1.Gap.
+ * Use `create(GapSchema)` to create a new message.
+ */
+export const GapSchema: GenMessage<Gap> = /*@__PURE__*/
+  messageDesc(file_peerster_v1_node, 0);
 
 /**
  * A message that a node has accepted into its log.
@@ -53,7 +89,7 @@ export const file_peerster_v1_node: GenFile = /*@__PURE__*/
  */
 export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
   /**
-   * The type of the message: rumor, simple or private.
+   * The type of the message: rumor, simple, private or gap.
    *
    * @generated from field: peerster.v1.MessageKind kind = 1;
    */
@@ -68,17 +104,26 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
 
   /**
    * The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages.
+   * For a gap, this is the last skipped ID.
    *
    * @generated from field: uint32 id = 3;
    */
   id: number;
 
   /**
-   * The message payload. Route rumors have no payload and do not appear in the log.
+   * The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log.
    *
    * @generated from field: string text = 4;
    */
   text: string;
+
+  /**
+   * The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
+   * a message, and precedes the origin's later messages in the log.
+   *
+   * @generated from field: peerster.v1.Gap gap = 20;
+   */
+  gap?: Gap | undefined;
 
   /**
    * The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message.
@@ -139,7 +184,7 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
  * Use `create(NodeMessageSchema)` to create a new message.
  */
 export const NodeMessageSchema: GenMessage<NodeMessage> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 0);
+  messageDesc(file_peerster_v1_node, 1);
 
 /**
  * An entry in a version vector, which summarizes the rumors that a node has from one origin.
@@ -176,7 +221,7 @@ export type VersionVectorEntry = Message<"peerster.v1.VersionVectorEntry"> & {
  * Use `create(VersionVectorEntrySchema)` to create a new message.
  */
 export const VersionVectorEntrySchema: GenMessage<VersionVectorEntry> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 1);
+  messageDesc(file_peerster_v1_node, 2);
 
 /**
  * Traffic counters for one packet type.
@@ -226,7 +271,7 @@ export type PacketCount = Message<"peerster.v1.PacketCount"> & {
  * Use `create(PacketCountSchema)` to create a new message.
  */
 export const PacketCountSchema: GenMessage<PacketCount> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 2);
+  messageDesc(file_peerster_v1_node, 3);
 
 /**
  * The number of packets that a node dropped for one reason.
@@ -255,7 +300,7 @@ export type DropCount = Message<"peerster.v1.DropCount"> & {
  * Use `create(DropCountSchema)` to create a new message.
  */
 export const DropCountSchema: GenMessage<DropCount> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 3);
+  messageDesc(file_peerster_v1_node, 4);
 
 /**
  * Cumulative traffic counters since the node started.
@@ -298,7 +343,7 @@ export type Counters = Message<"peerster.v1.Counters"> & {
  * Use `create(CountersSchema)` to create a new message.
  */
 export const CountersSchema: GenMessage<Counters> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 4);
+  messageDesc(file_peerster_v1_node, 5);
 
 /**
  * A configurable protocol parameter and its current value.
@@ -333,7 +378,7 @@ export type Setting = Message<"peerster.v1.Setting"> & {
  * Use `create(SettingSchema)` to create a new message.
  */
 export const SettingSchema: GenMessage<Setting> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 5);
+  messageDesc(file_peerster_v1_node, 6);
 
 /**
  * Request message for NodeService.GetNode.
@@ -348,7 +393,7 @@ export type GetNodeRequest = Message<"peerster.v1.GetNodeRequest"> & {
  * Use `create(GetNodeRequestSchema)` to create a new message.
  */
 export const GetNodeRequestSchema: GenMessage<GetNodeRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 6);
+  messageDesc(file_peerster_v1_node, 7);
 
 /**
  * Response message for NodeService.GetNode.
@@ -369,7 +414,7 @@ export type GetNodeResponse = Message<"peerster.v1.GetNodeResponse"> & {
  * Use `create(GetNodeResponseSchema)` to create a new message.
  */
 export const GetNodeResponseSchema: GenMessage<GetNodeResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 7);
+  messageDesc(file_peerster_v1_node, 8);
 
 /**
  * The identity, settings and counters of a node.
@@ -485,7 +530,7 @@ export type Node = Message<"peerster.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 8);
+  messageDesc(file_peerster_v1_node, 9);
 
 /**
  * The state of a node that signs and verifies rumors.
@@ -514,7 +559,7 @@ export type Signing = Message<"peerster.v1.Signing"> & {
  * Use `create(SigningSchema)` to create a new message.
  */
 export const SigningSchema: GenMessage<Signing> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 9);
+  messageDesc(file_peerster_v1_node, 10);
 
 /**
  * The configuration of a node's persistent log.
@@ -543,7 +588,7 @@ export type NodeStorage = Message<"peerster.v1.NodeStorage"> & {
  * Use `create(NodeStorageSchema)` to create a new message.
  */
 export const NodeStorageSchema: GenMessage<NodeStorage> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 10);
+  messageDesc(file_peerster_v1_node, 11);
 
 /**
  * Request message for NodeService.SendMessage.
@@ -596,7 +641,7 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
  * Use `create(SendMessageRequestSchema)` to create a new message.
  */
 export const SendMessageRequestSchema: GenMessage<SendMessageRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 11);
+  messageDesc(file_peerster_v1_node, 12);
 
 /**
  * Response message for NodeService.SendMessage.
@@ -631,7 +676,7 @@ export type SendMessageResponse = Message<"peerster.v1.SendMessageResponse"> & {
  * Use `create(SendMessageResponseSchema)` to create a new message.
  */
 export const SendMessageResponseSchema: GenMessage<SendMessageResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 12);
+  messageDesc(file_peerster_v1_node, 13);
 
 /**
  * Request message for NodeService.BatchSendMessages.
@@ -676,7 +721,7 @@ export type BatchSendMessagesRequest = Message<"peerster.v1.BatchSendMessagesReq
  * Use `create(BatchSendMessagesRequestSchema)` to create a new message.
  */
 export const BatchSendMessagesRequestSchema: GenMessage<BatchSendMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 13);
+  messageDesc(file_peerster_v1_node, 14);
 
 /**
  * Response message for NodeService.BatchSendMessages.
@@ -718,7 +763,7 @@ export type BatchSendMessagesResponse = Message<"peerster.v1.BatchSendMessagesRe
  * Use `create(BatchSendMessagesResponseSchema)` to create a new message.
  */
 export const BatchSendMessagesResponseSchema: GenMessage<BatchSendMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 14);
+  messageDesc(file_peerster_v1_node, 15);
 
 /**
  * Criteria for selecting messages. A message must match every field that is set.
@@ -734,7 +779,8 @@ export type MessageFilter = Message<"peerster.v1.MessageFilter"> & {
   origin: string;
 
   /**
-   * Optional. Matches only messages of this type.
+   * Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
+   * cannot miss any unnoticed.
    *
    * @generated from field: peerster.v1.MessageKind kind = 2;
    */
@@ -754,7 +800,7 @@ export type MessageFilter = Message<"peerster.v1.MessageFilter"> & {
  * Use `create(MessageFilterSchema)` to create a new message.
  */
 export const MessageFilterSchema: GenMessage<MessageFilter> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 15);
+  messageDesc(file_peerster_v1_node, 16);
 
 /**
  * Request message for NodeService.ListMessages.
@@ -807,7 +853,7 @@ export type ListMessagesRequest = Message<"peerster.v1.ListMessagesRequest"> & {
  * Use `create(ListMessagesRequestSchema)` to create a new message.
  */
 export const ListMessagesRequestSchema: GenMessage<ListMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 16);
+  messageDesc(file_peerster_v1_node, 17);
 
 /**
  * Response message for NodeService.ListMessages.
@@ -852,7 +898,7 @@ export type ListMessagesResponse = Message<"peerster.v1.ListMessagesResponse"> &
  * Use `create(ListMessagesResponseSchema)` to create a new message.
  */
 export const ListMessagesResponseSchema: GenMessage<ListMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 17);
+  messageDesc(file_peerster_v1_node, 18);
 
 /**
  * Request message for NodeService.WatchRumors.
@@ -905,7 +951,7 @@ export type WatchRumorsRequest = Message<"peerster.v1.WatchRumorsRequest"> & {
  * Use `create(WatchRumorsRequestSchema)` to create a new message.
  */
 export const WatchRumorsRequestSchema: GenMessage<WatchRumorsRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 18);
+  messageDesc(file_peerster_v1_node, 19);
 
 /**
  * Response message for NodeService.WatchRumors.
@@ -958,7 +1004,7 @@ export type WatchRumorsResponse = Message<"peerster.v1.WatchRumorsResponse"> & {
  * Use `create(WatchRumorsResponseSchema)` to create a new message.
  */
 export const WatchRumorsResponseSchema: GenMessage<WatchRumorsResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 19);
+  messageDesc(file_peerster_v1_node, 20);
 
 /**
  * The first response on a watch stream, which confirms that the watch is established.
@@ -988,7 +1034,7 @@ export type Subscribed = Message<"peerster.v1.Subscribed"> & {
  * Use `create(SubscribedSchema)` to create a new message.
  */
 export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 20);
+  messageDesc(file_peerster_v1_node, 21);
 
 /**
  * A group of messages that is delivered in one WatchRumors response.
@@ -1010,7 +1056,7 @@ export type MessageBatch = Message<"peerster.v1.MessageBatch"> & {
  * Use `create(MessageBatchSchema)` to create a new message.
  */
 export const MessageBatchSchema: GenMessage<MessageBatch> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 21);
+  messageDesc(file_peerster_v1_node, 22);
 
 /**
  * A heartbeat that WatchRumors sends while the stream is idle.
@@ -1025,7 +1071,7 @@ export type WatchProgress = Message<"peerster.v1.WatchProgress"> & {
  * Use `create(WatchProgressSchema)` to create a new message.
  */
 export const WatchProgressSchema: GenMessage<WatchProgress> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 22);
+  messageDesc(file_peerster_v1_node, 23);
 
 /**
  * Request message for NodeService.AddPeer.
@@ -1046,7 +1092,7 @@ export type AddPeerRequest = Message<"peerster.v1.AddPeerRequest"> & {
  * Use `create(AddPeerRequestSchema)` to create a new message.
  */
 export const AddPeerRequestSchema: GenMessage<AddPeerRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 23);
+  messageDesc(file_peerster_v1_node, 24);
 
 /**
  * Response message for NodeService.AddPeer.
@@ -1067,7 +1113,7 @@ export type AddPeerResponse = Message<"peerster.v1.AddPeerResponse"> & {
  * Use `create(AddPeerResponseSchema)` to create a new message.
  */
 export const AddPeerResponseSchema: GenMessage<AddPeerResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 24);
+  messageDesc(file_peerster_v1_node, 25);
 
 /**
  * Request message for NodeService.RemovePeer.
@@ -1088,7 +1134,7 @@ export type RemovePeerRequest = Message<"peerster.v1.RemovePeerRequest"> & {
  * Use `create(RemovePeerRequestSchema)` to create a new message.
  */
 export const RemovePeerRequestSchema: GenMessage<RemovePeerRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 25);
+  messageDesc(file_peerster_v1_node, 26);
 
 /**
  * Response message for NodeService.RemovePeer.
@@ -1103,7 +1149,7 @@ export type RemovePeerResponse = Message<"peerster.v1.RemovePeerResponse"> & {
  * Use `create(RemovePeerResponseSchema)` to create a new message.
  */
 export const RemovePeerResponseSchema: GenMessage<RemovePeerResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 26);
+  messageDesc(file_peerster_v1_node, 27);
 
 /**
  * Request message for NodeService.ListPeers.
@@ -1132,7 +1178,7 @@ export type ListPeersRequest = Message<"peerster.v1.ListPeersRequest"> & {
  * Use `create(ListPeersRequestSchema)` to create a new message.
  */
 export const ListPeersRequestSchema: GenMessage<ListPeersRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 27);
+  messageDesc(file_peerster_v1_node, 28);
 
 /**
  * Response message for NodeService.ListPeers.
@@ -1160,7 +1206,7 @@ export type ListPeersResponse = Message<"peerster.v1.ListPeersResponse"> & {
  * Use `create(ListPeersResponseSchema)` to create a new message.
  */
 export const ListPeersResponseSchema: GenMessage<ListPeersResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 28);
+  messageDesc(file_peerster_v1_node, 29);
 
 /**
  * A neighbor with which a node exchanges packets directly.
@@ -1217,7 +1263,7 @@ export type Peer = Message<"peerster.v1.Peer"> & {
  * Use `create(PeerSchema)` to create a new message.
  */
 export const PeerSchema: GenMessage<Peer> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 29);
+  messageDesc(file_peerster_v1_node, 30);
 
 /**
  * Request message for NodeService.SearchFiles.
@@ -1256,7 +1302,7 @@ export type SearchFilesRequest = Message<"peerster.v1.SearchFilesRequest"> & {
  * Use `create(SearchFilesRequestSchema)` to create a new message.
  */
 export const SearchFilesRequestSchema: GenMessage<SearchFilesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 30);
+  messageDesc(file_peerster_v1_node, 31);
 
 /**
  * Response message for NodeService.SearchFiles.
@@ -1302,7 +1348,7 @@ export type SearchFilesResponse = Message<"peerster.v1.SearchFilesResponse"> & {
  * Use `create(SearchFilesResponseSchema)` to create a new message.
  */
 export const SearchFilesResponseSchema: GenMessage<SearchFilesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 31);
+  messageDesc(file_peerster_v1_node, 32);
 
 /**
  * A notification that a file search has started.
@@ -1323,7 +1369,7 @@ export type SearchStarted = Message<"peerster.v1.SearchStarted"> & {
  * Use `create(SearchStartedSchema)` to create a new message.
  */
 export const SearchStartedSchema: GenMessage<SearchStarted> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 32);
+  messageDesc(file_peerster_v1_node, 33);
 
 /**
  * A search result that describes which chunks of a file are available on one node.
@@ -1372,7 +1418,7 @@ export type SearchMatch = Message<"peerster.v1.SearchMatch"> & {
  * Use `create(SearchMatchSchema)` to create a new message.
  */
 export const SearchMatchSchema: GenMessage<SearchMatch> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 33);
+  messageDesc(file_peerster_v1_node, 34);
 
 /**
  * The outcome of a file search.
@@ -1401,7 +1447,7 @@ export type SearchEnded = Message<"peerster.v1.SearchEnded"> & {
  * Use `create(SearchEndedSchema)` to create a new message.
  */
 export const SearchEndedSchema: GenMessage<SearchEnded> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 34);
+  messageDesc(file_peerster_v1_node, 35);
 
 /**
  * Request message for NodeService.CancelSearch.
@@ -1422,7 +1468,7 @@ export type CancelSearchRequest = Message<"peerster.v1.CancelSearchRequest"> & {
  * Use `create(CancelSearchRequestSchema)` to create a new message.
  */
 export const CancelSearchRequestSchema: GenMessage<CancelSearchRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 35);
+  messageDesc(file_peerster_v1_node, 36);
 
 /**
  * Response message for NodeService.CancelSearch.
@@ -1437,7 +1483,7 @@ export type CancelSearchResponse = Message<"peerster.v1.CancelSearchResponse"> &
  * Use `create(CancelSearchResponseSchema)` to create a new message.
  */
 export const CancelSearchResponseSchema: GenMessage<CancelSearchResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 36);
+  messageDesc(file_peerster_v1_node, 37);
 
 /**
  * Request message for NodeService.ListRoutes.
@@ -1466,7 +1512,7 @@ export type ListRoutesRequest = Message<"peerster.v1.ListRoutesRequest"> & {
  * Use `create(ListRoutesRequestSchema)` to create a new message.
  */
 export const ListRoutesRequestSchema: GenMessage<ListRoutesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 37);
+  messageDesc(file_peerster_v1_node, 38);
 
 /**
  * Response message for NodeService.ListRoutes.
@@ -1494,7 +1540,7 @@ export type ListRoutesResponse = Message<"peerster.v1.ListRoutesResponse"> & {
  * Use `create(ListRoutesResponseSchema)` to create a new message.
  */
 export const ListRoutesResponseSchema: GenMessage<ListRoutesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 38);
+  messageDesc(file_peerster_v1_node, 39);
 
 /**
  * Request message for NodeService.AnnounceRoute.
@@ -1509,7 +1555,7 @@ export type AnnounceRouteRequest = Message<"peerster.v1.AnnounceRouteRequest"> &
  * Use `create(AnnounceRouteRequestSchema)` to create a new message.
  */
 export const AnnounceRouteRequestSchema: GenMessage<AnnounceRouteRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 39);
+  messageDesc(file_peerster_v1_node, 40);
 
 /**
  * Response message for NodeService.AnnounceRoute.
@@ -1524,7 +1570,7 @@ export type AnnounceRouteResponse = Message<"peerster.v1.AnnounceRouteResponse">
  * Use `create(AnnounceRouteResponseSchema)` to create a new message.
  */
 export const AnnounceRouteResponseSchema: GenMessage<AnnounceRouteResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 40);
+  messageDesc(file_peerster_v1_node, 41);
 
 /**
  * An entry in a node's routing table.
@@ -1560,7 +1606,7 @@ export type Route = Message<"peerster.v1.Route"> & {
  * Use `create(RouteSchema)` to create a new message.
  */
 export const RouteSchema: GenMessage<Route> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 41);
+  messageDesc(file_peerster_v1_node, 42);
 
 /**
  * Request message for NodeService.ShareFile.
@@ -1608,7 +1654,7 @@ export type ShareFileRequest = Message<"peerster.v1.ShareFileRequest"> & {
  * Use `create(ShareFileRequestSchema)` to create a new message.
  */
 export const ShareFileRequestSchema: GenMessage<ShareFileRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 42);
+  messageDesc(file_peerster_v1_node, 43);
 
 /**
  * Response message for NodeService.ShareFile.
@@ -1629,7 +1675,7 @@ export type ShareFileResponse = Message<"peerster.v1.ShareFileResponse"> & {
  * Use `create(ShareFileResponseSchema)` to create a new message.
  */
 export const ShareFileResponseSchema: GenMessage<ShareFileResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 43);
+  messageDesc(file_peerster_v1_node, 44);
 
 /**
  * A file that a node has shared or downloaded, or is downloading.
@@ -1679,7 +1725,7 @@ export type NodeFile = Message<"peerster.v1.NodeFile"> & {
  * Use `create(NodeFileSchema)` to create a new message.
  */
 export const NodeFileSchema: GenMessage<NodeFile> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 44);
+  messageDesc(file_peerster_v1_node, 45);
 
 /**
  * Request message for NodeService.ListFiles.
@@ -1708,7 +1754,7 @@ export type ListFilesRequest = Message<"peerster.v1.ListFilesRequest"> & {
  * Use `create(ListFilesRequestSchema)` to create a new message.
  */
 export const ListFilesRequestSchema: GenMessage<ListFilesRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 45);
+  messageDesc(file_peerster_v1_node, 46);
 
 /**
  * Response message for NodeService.ListFiles.
@@ -1736,7 +1782,7 @@ export type ListFilesResponse = Message<"peerster.v1.ListFilesResponse"> & {
  * Use `create(ListFilesResponseSchema)` to create a new message.
  */
 export const ListFilesResponseSchema: GenMessage<ListFilesResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 46);
+  messageDesc(file_peerster_v1_node, 47);
 
 /**
  * Request message for NodeService.DownloadFile.
@@ -1772,7 +1818,7 @@ export type DownloadFileRequest = Message<"peerster.v1.DownloadFileRequest"> & {
  * Use `create(DownloadFileRequestSchema)` to create a new message.
  */
 export const DownloadFileRequestSchema: GenMessage<DownloadFileRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 47);
+  messageDesc(file_peerster_v1_node, 48);
 
 /**
  * Response message for NodeService.DownloadFile.
@@ -1817,7 +1863,7 @@ export type DownloadFileResponse = Message<"peerster.v1.DownloadFileResponse"> &
  * Use `create(DownloadFileResponseSchema)` to create a new message.
  */
 export const DownloadFileResponseSchema: GenMessage<DownloadFileResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 48);
+  messageDesc(file_peerster_v1_node, 49);
 
 /**
  * A notification that a download is in progress.
@@ -1838,7 +1884,7 @@ export type DownloadStarted = Message<"peerster.v1.DownloadStarted"> & {
  * Use `create(DownloadStartedSchema)` to create a new message.
  */
 export const DownloadStartedSchema: GenMessage<DownloadStarted> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 49);
+  messageDesc(file_peerster_v1_node, 50);
 
 /**
  * A snapshot of a download's progress.
@@ -1887,7 +1933,7 @@ export type DownloadProgress = Message<"peerster.v1.DownloadProgress"> & {
  * Use `create(DownloadProgressSchema)` to create a new message.
  */
 export const DownloadProgressSchema: GenMessage<DownloadProgress> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 50);
+  messageDesc(file_peerster_v1_node, 51);
 
 /**
  * A node from which a file is being downloaded.
@@ -1922,7 +1968,7 @@ export type DownloadSource = Message<"peerster.v1.DownloadSource"> & {
  * Use `create(DownloadSourceSchema)` to create a new message.
  */
 export const DownloadSourceSchema: GenMessage<DownloadSource> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 51);
+  messageDesc(file_peerster_v1_node, 52);
 
 /**
  * Request message for NodeService.ReadFile.
@@ -1943,7 +1989,7 @@ export type ReadFileRequest = Message<"peerster.v1.ReadFileRequest"> & {
  * Use `create(ReadFileRequestSchema)` to create a new message.
  */
 export const ReadFileRequestSchema: GenMessage<ReadFileRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 52);
+  messageDesc(file_peerster_v1_node, 53);
 
 /**
  * Response message for NodeService.ReadFile.
@@ -1964,7 +2010,7 @@ export type ReadFileResponse = Message<"peerster.v1.ReadFileResponse"> & {
  * Use `create(ReadFileResponseSchema)` to create a new message.
  */
 export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 53);
+  messageDesc(file_peerster_v1_node, 54);
 
 /**
  * Request message for NodeService.CancelDownload.
@@ -1985,7 +2031,7 @@ export type CancelDownloadRequest = Message<"peerster.v1.CancelDownloadRequest">
  * Use `create(CancelDownloadRequestSchema)` to create a new message.
  */
 export const CancelDownloadRequestSchema: GenMessage<CancelDownloadRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 54);
+  messageDesc(file_peerster_v1_node, 55);
 
 /**
  * Response message for NodeService.CancelDownload.
@@ -2000,7 +2046,7 @@ export type CancelDownloadResponse = Message<"peerster.v1.CancelDownloadResponse
  * Use `create(CancelDownloadResponseSchema)` to create a new message.
  */
 export const CancelDownloadResponseSchema: GenMessage<CancelDownloadResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 55);
+  messageDesc(file_peerster_v1_node, 56);
 
 /**
  * Request message for NodeService.GetVersionVector.
@@ -2015,7 +2061,7 @@ export type GetVersionVectorRequest = Message<"peerster.v1.GetVersionVectorReque
  * Use `create(GetVersionVectorRequestSchema)` to create a new message.
  */
 export const GetVersionVectorRequestSchema: GenMessage<GetVersionVectorRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 56);
+  messageDesc(file_peerster_v1_node, 57);
 
 /**
  * Response message for NodeService.GetVersionVector.
@@ -2036,7 +2082,7 @@ export type GetVersionVectorResponse = Message<"peerster.v1.GetVersionVectorResp
  * Use `create(GetVersionVectorResponseSchema)` to create a new message.
  */
 export const GetVersionVectorResponseSchema: GenMessage<GetVersionVectorResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 57);
+  messageDesc(file_peerster_v1_node, 58);
 
 /**
  * Request message for NodeService.AwaitRumors.
@@ -2065,7 +2111,7 @@ export type AwaitRumorsRequest = Message<"peerster.v1.AwaitRumorsRequest"> & {
  * Use `create(AwaitRumorsRequestSchema)` to create a new message.
  */
 export const AwaitRumorsRequestSchema: GenMessage<AwaitRumorsRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 58);
+  messageDesc(file_peerster_v1_node, 59);
 
 /**
  * Response message for NodeService.AwaitRumors.
@@ -2086,7 +2132,7 @@ export type AwaitRumorsResponse = Message<"peerster.v1.AwaitRumorsResponse"> & {
  * Use `create(AwaitRumorsResponseSchema)` to create a new message.
  */
 export const AwaitRumorsResponseSchema: GenMessage<AwaitRumorsResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 59);
+  messageDesc(file_peerster_v1_node, 60);
 
 /**
  * Request message for NodeService.WatchEvents.
@@ -2107,7 +2153,7 @@ export type WatchEventsRequest = Message<"peerster.v1.WatchEventsRequest"> & {
  * Use `create(WatchEventsRequestSchema)` to create a new message.
  */
 export const WatchEventsRequestSchema: GenMessage<WatchEventsRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 60);
+  messageDesc(file_peerster_v1_node, 61);
 
 /**
  * Response message for NodeService.WatchEvents.
@@ -2152,7 +2198,7 @@ export type WatchEventsResponse = Message<"peerster.v1.WatchEventsResponse"> & {
  * Use `create(WatchEventsResponseSchema)` to create a new message.
  */
 export const WatchEventsResponseSchema: GenMessage<WatchEventsResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 61);
+  messageDesc(file_peerster_v1_node, 62);
 
 /**
  * A protocol event in a node's trace. The event type determines which fields are set.
@@ -2195,6 +2241,13 @@ export type TraceEvent = Message<"peerster.v1.TraceEvent"> & {
    * @generated from field: uint32 id = 5;
    */
   id: number;
+
+  /**
+   * The skipped rumors. Set for EVENT_KIND_GAP.
+   *
+   * @generated from field: peerster.v1.Gap gap = 30;
+   */
+  gap?: Gap | undefined;
 
   /**
    * The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message.
@@ -2300,7 +2353,7 @@ export type TraceEvent = Message<"peerster.v1.TraceEvent"> & {
  * Use `create(TraceEventSchema)` to create a new message.
  */
 export const TraceEventSchema: GenMessage<TraceEvent> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 62);
+  messageDesc(file_peerster_v1_node, 63);
 
 /**
  * Request message for NodeService.Shutdown.
@@ -2315,7 +2368,7 @@ export type ShutdownRequest = Message<"peerster.v1.ShutdownRequest"> & {
  * Use `create(ShutdownRequestSchema)` to create a new message.
  */
 export const ShutdownRequestSchema: GenMessage<ShutdownRequest> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 63);
+  messageDesc(file_peerster_v1_node, 64);
 
 /**
  * Response message for NodeService.Shutdown.
@@ -2330,7 +2383,7 @@ export type ShutdownResponse = Message<"peerster.v1.ShutdownResponse"> & {
  * Use `create(ShutdownResponseSchema)` to create a new message.
  */
 export const ShutdownResponseSchema: GenMessage<ShutdownResponse> = /*@__PURE__*/
-  messageDesc(file_peerster_v1_node, 64);
+  messageDesc(file_peerster_v1_node, 65);
 
 /**
  * The type of a message in a node's log.
@@ -2365,6 +2418,13 @@ export enum MessageKind {
    * @generated from enum value: MESSAGE_KIND_PRIVATE = 3;
    */
   PRIVATE = 3,
+
+  /**
+   * Not a message, but a notice that the node has skipped some rumors of an origin. See `NodeMessage.gap`.
+   *
+   * @generated from enum value: MESSAGE_KIND_GAP = 4;
+   */
+  GAP = 4,
 }
 
 /**
@@ -2372,6 +2432,40 @@ export enum MessageKind {
  */
 export const MessageKindSchema: GenEnum<MessageKind> = /*@__PURE__*/
   enumDesc(file_peerster_v1_node, 0);
+
+/**
+ * The reason why a node skipped rumors.
+ *
+ * @generated from enum peerster.v1.GapReason
+ */
+export enum GapReason {
+  /**
+   * Default value. Indicates that the field is not set.
+   *
+   * @generated from enum value: GAP_REASON_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * No reachable neighbor had the rumors any more.
+   *
+   * @generated from enum value: GAP_REASON_UNAVAILABLE = 1;
+   */
+  UNAVAILABLE = 1,
+
+  /**
+   * The node did not request the rumors because of its `joinHistory` setting.
+   *
+   * @generated from enum value: GAP_REASON_DECLINED = 2;
+   */
+  DECLINED = 2,
+}
+
+/**
+ * Describes the enum peerster.v1.GapReason.
+ */
+export const GapReasonSchema: GenEnum<GapReason> = /*@__PURE__*/
+  enumDesc(file_peerster_v1_node, 1);
 
 /**
  * The durability guarantee that a node provides before it acknowledges a message.
@@ -2406,7 +2500,7 @@ export enum SyncMode {
  * Describes the enum peerster.v1.SyncMode.
  */
 export const SyncModeSchema: GenEnum<SyncMode> = /*@__PURE__*/
-  enumDesc(file_peerster_v1_node, 1);
+  enumDesc(file_peerster_v1_node, 2);
 
 /**
  * The variant of the packet encoding that a peer uses.
@@ -2447,7 +2541,7 @@ export enum PeerDialect {
  * Describes the enum peerster.v1.PeerDialect.
  */
 export const PeerDialectSchema: GenEnum<PeerDialect> = /*@__PURE__*/
-  enumDesc(file_peerster_v1_node, 2);
+  enumDesc(file_peerster_v1_node, 3);
 
 /**
  * Whether a peer responds. A node estimates this from its existing traffic and sends no probes.
@@ -2488,7 +2582,7 @@ export enum PeerReachability {
  * Describes the enum peerster.v1.PeerReachability.
  */
 export const PeerReachabilitySchema: GenEnum<PeerReachability> = /*@__PURE__*/
-  enumDesc(file_peerster_v1_node, 3);
+  enumDesc(file_peerster_v1_node, 4);
 
 /**
  * The reason why a file search ended.
@@ -2530,7 +2624,7 @@ export enum SearchEndReason {
  * Describes the enum peerster.v1.SearchEndReason.
  */
 export const SearchEndReasonSchema: GenEnum<SearchEndReason> = /*@__PURE__*/
-  enumDesc(file_peerster_v1_node, 4);
+  enumDesc(file_peerster_v1_node, 5);
 
 /**
  * The type of a protocol event in a node's trace.
@@ -2708,13 +2802,20 @@ export enum EventKind {
    * @generated from enum value: EVENT_KIND_ROUTE_REPAIR = 23;
    */
   ROUTE_REPAIR = 23,
+
+  /**
+   * The node skipped rumors of `origin`. `gap` contains the IDs and the reason.
+   *
+   * @generated from enum value: EVENT_KIND_GAP = 24;
+   */
+  GAP = 24,
 }
 
 /**
  * Describes the enum peerster.v1.EventKind.
  */
 export const EventKindSchema: GenEnum<EventKind> = /*@__PURE__*/
-  enumDesc(file_peerster_v1_node, 5);
+  enumDesc(file_peerster_v1_node, 6);
 
 /**
  * Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
