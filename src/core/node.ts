@@ -4,9 +4,9 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 //
-// A node may have run before under the same name. It therefore starts unsettled and assigns its first rumor ID only
-// after its peers have reported which IDs are in use (see `SequenceRecovery`). In simple mode, a node has no IDs and
-// only floods messages to its neighbors.
+// A node may have run before under the same name. In a cluster, each run publishes under a new epoch, so its IDs cannot
+// be in use. Any other node starts unsettled and assigns its first rumor ID only after its peers have reported which
+// IDs are in use (see `SequenceRecovery`). In simple mode, a node has no IDs and only floods messages to its neighbors.
 //
 // Invariant: every packet is sent through `NodeRuntime.send`, which enforces the amplification limit and delays packets
 // that depend on data that is not durable yet.
@@ -29,6 +29,7 @@ import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
 import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
+import { drawEpoch, joinOrigin, validateClusterNodeName } from './protocol/epoch.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, GapReason, NodeEvent } from './protocol/events.js';
 import { LIMITS, type LimitName } from './protocol/limits.js';
@@ -47,6 +48,7 @@ import type { Random } from './protocol/random.js';
 import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
 import { validateMessageText, validatePacket } from './protocol/validation.js';
+import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
 import type {
   DataLossScope,
   DurableLog,
@@ -82,7 +84,7 @@ export class Node {
   private readonly parts: NodeRuntime;
   /**
    * Finds out which rumor IDs this node used before a restart, so that it does not reuse them. Undefined once that is
-   * known.
+   * known, and in a cluster.
    */
   sequenceRecovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
@@ -112,16 +114,17 @@ export class Node {
     if (simple) validateSimpleModeSettings(settings);
     if (settings.signatures === 1) this.signer = this.createSigner(options);
     const mustWait = !simple && this.parts.peers.count > 0;
-    this.sequenceRecovery = new SequenceRecovery(
-      this.parts,
-      this.parts.rumors,
-      {
-        mustWait,
-        nextOwnId: options.storage?.restored.nextOwnId ?? 1,
-        mayHaveLostData: options.storage?.restored.mayHaveLostData ?? false,
-      },
-      this,
-    );
+    if (options.cluster === undefined)
+      this.sequenceRecovery = new SequenceRecovery(
+        this.parts,
+        this.parts.rumors,
+        {
+          mustWait,
+          nextOwnId: options.storage?.restored.nextOwnId ?? 1,
+          mayHaveLostData: options.storage?.restored.mayHaveLostData ?? false,
+        },
+        this,
+      );
     if (!simple) this.startAntiEntropy();
     if (!simple && this.strategyFactory.isEager) this.dissemination = this.strategyFactory.create(this.parts);
     if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
@@ -129,6 +132,11 @@ export class Node {
 
   get name(): string {
     return this.parts.name;
+  }
+
+  /** The origin of the rumors that this node publishes: its name, joined with its epoch in a cluster. */
+  get origin(): string {
+    return this.parts.origin;
   }
 
   /** Name of the dissemination strategy, or an empty string if the strategy was passed as a function. */
@@ -396,7 +404,7 @@ export class Node {
    * disk.
    */
   issueRoute(): void {
-    if (!this.isSettled || this.nextId(this.name) > LIMITS.maxRumorId || this.log.durable?.full !== undefined) return;
+    if (!this.isSettled || this.nextId(this.origin) > LIMITS.maxRumorId || this.log.durable?.full !== undefined) return;
     this.issue('');
   }
 
@@ -404,7 +412,11 @@ export class Node {
   private issue(text: string): number {
     // Verify the pending rumors first. Some may come from a previous run of this node and would change the next ID.
     this.checkSignatures();
-    const { rumor, position } = this.parts.rumors.issue(text, this.signer);
+    const cluster =
+      this.cluster === undefined
+        ? undefined
+        : { publishedAt: this.parts.wallTime, requestId: '', requestIndex: 0, previous: undefined };
+    const { rumor, position } = this.parts.rumors.issue(text, this.signer, cluster);
     this.sequenceRecovery?.onIssued(rumor.id);
     this.delivery.onAccepted();
     this.strategy.onPublished(rumor);
@@ -469,7 +481,7 @@ export class Node {
       throw invalidSetting(
         'signatures=1 requires in-order delivery, but the dissemination strategy accepts rumors in any order',
       );
-    const signer = new RumorSigner(name, this.parts.random, this.parts.rumors, signing(name));
+    const signer = new RumorSigner(this.origin, this.parts.random, this.parts.rumors, signing(name));
     for (const origin of storage?.restored.origins ?? [])
       signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastMessage);
     return signer;
@@ -616,6 +628,13 @@ export interface NodeOptions {
   readonly peers: PeerList;
   /** Name of the node's cluster. If unset, the node stays compatible with the EPFL course (CS-438). */
   readonly cluster?: string | undefined;
+  /**
+   * The epoch of this run in a cluster, as 16 lowercase hexadecimal digits. The default is derived from `random`, which
+   * suits only emulated nodes. A real host must use a secure source, because a node may restart with the same seed.
+   */
+  readonly epoch?: string | undefined;
+  /** Converts monotonic time to Unix time, in milliseconds. Used only in a cluster. Defaults to virtual time. */
+  readonly toWall?: ((at: number) => number) | undefined;
   /** Returns whether a peer's address is this node's own address. */
   readonly isSelf: (peer: Peer) => boolean;
   /** Start time on the host's monotonic clock, in milliseconds. */
@@ -635,6 +654,23 @@ export interface NodeOptions {
   readonly storage?: OpenedLog | undefined;
 }
 
+/** The identity and the wall clock of one run of a cluster node. */
+interface Membership {
+  readonly cluster: string;
+  readonly origin: string;
+  readonly toWall: (at: number) => number;
+}
+
+function membershipOf({ cluster, name, epoch, random, toWall = toVirtualWall }: NodeOptions): Membership | undefined {
+  if (cluster === undefined) return undefined;
+  validateClusterNodeName(name);
+  return { cluster, origin: joinOrigin(name, epoch ?? drawEpoch(random.fork('epoch'))), toWall };
+}
+
+function toVirtualWall(at: number): number {
+  return VIRTUAL_EPOCH_MS + at;
+}
+
 /** The context, outbox and shared state that all components of a node receive. */
 class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   readonly timers = new Timers();
@@ -642,7 +678,8 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   now: number;
   readonly random: Random;
   readonly settings: Settings;
-  readonly cluster: string | undefined;
+  /** The state that exists only in a cluster. One field keeps the nodes of large emulated networks small. */
+  private readonly membership: Membership | undefined;
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
@@ -660,11 +697,11 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.name = options.name;
     this.now = options.now;
     this.random = options.random;
+    this.membership = membershipOf(options);
     const { storage } = options;
     this.host = options.outbox;
-    this.gate = storage && new DurabilityGate(options.name, options.outbox, storage.log);
+    this.gate = storage && new DurabilityGate(this.origin, options.outbox, storage.log);
     this.settings = options.settings;
-    this.cluster = options.cluster;
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
     this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.capabilitiesOf);
@@ -677,6 +714,18 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
         : Capability.bundles | Capability.routes | capabilities | (signatures * Capability.signatures),
     );
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
+  }
+
+  get cluster(): string | undefined {
+    return this.membership?.cluster;
+  }
+
+  get origin(): string {
+    return this.membership?.origin ?? this.name;
+  }
+
+  get wallTime(): number {
+    return Math.floor(this.membership?.toWall(this.now) ?? 0);
   }
 
   get context(): this {

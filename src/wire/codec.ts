@@ -16,6 +16,7 @@ import { bytesEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import {
+  type ClusterFields,
   type Dialect,
   type Packet,
   type Rumor,
@@ -25,6 +26,7 @@ import {
   type TreeStatus,
   treeStatus,
 } from '../core/protocol/packet.js';
+import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
 import {
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
@@ -259,7 +261,7 @@ function allocateFromSlab(size: number): Uint8Array {
 const RUMOR_ORIGIN = 0x0a;
 const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
-const RUMOR_KNOWN = 0b1110 | (0b11_1111 << 16);
+const RUMOR_KNOWN = 0b1110 | (0b111_1111 << 16);
 /**
  * The two-byte tags of the signature fields. rumor-signatures.ts parses these fields if the node verifies signatures.
  */
@@ -284,6 +286,7 @@ function readRumor(reader: ProtobufReader): Rumor {
   let origin = '';
   let id = 0;
   let text = '';
+  let cluster: ClusterFields | undefined;
   let order = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
@@ -291,10 +294,12 @@ function readRumor(reader: ProtobufReader): Rumor {
     if (tag === RUMOR_ORIGIN) origin = reader.name();
     else if (tag === RUMOR_ID) id = reader.uint32();
     else if (tag === RUMOR_TEXT) text = reader.text();
+    else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
     else skipSignatureField(reader, tag);
   }
-  if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return rumor(origin, id, text);
-  return withRawBytes(rumor(origin, id, text), reader.bytes.subarray(start, reader.end));
+  const read = rumor(origin, id, text, undefined, cluster);
+  if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return read;
+  return withRawBytes(read, reader.bytes.subarray(start, reader.end));
 }
 
 /** Validates and skips a signature field or an unknown field. The field is preserved in `Rumor.raw`. */
@@ -306,7 +311,9 @@ function skipSignatureField(reader: ProtobufReader, tag: number): void {
 }
 
 function withRawBytes(read: Rumor, received: Uint8Array): Rumor {
-  return isWrittenAs(read, received) ? read : rumor(read.origin, read.id, read.text, new Uint8Array(received));
+  return isWrittenAs(read, received)
+    ? read
+    : rumor(read.origin, read.id, read.text, new Uint8Array(received), read.cluster);
 }
 
 function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
@@ -319,7 +326,8 @@ function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
 
 export function rumorSize(message: Rumor): number {
   if (message.raw !== undefined) return message.raw.length;
-  return textFieldSize(message.origin) + uintFieldSize(message.id) + textFieldSize(message.text);
+  const size = textFieldSize(message.origin) + uintFieldSize(message.id) + textFieldSize(message.text);
+  return message.cluster === undefined ? size : size + clusterFieldsSize(message.cluster);
 }
 
 export function writeRumor(message: Rumor, target: Uint8Array, offset: number): number {
@@ -329,7 +337,8 @@ export function writeRumor(message: Rumor, target: Uint8Array, offset: number): 
   }
   let end = writeTextField(target, offset, RUMOR_ORIGIN, message.origin);
   end = writeUintField(target, end, RUMOR_ID, message.id);
-  return writeTextField(target, end, RUMOR_TEXT, message.text);
+  end = writeTextField(target, end, RUMOR_TEXT, message.text);
+  return message.cluster === undefined ? end : writeClusterFields(target, end, message.cluster);
 }
 
 /**

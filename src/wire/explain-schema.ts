@@ -50,7 +50,15 @@ export const GOSSIP_SCHEMA = {
     19: ['key', 'bytes'],
     20: ['next_hash', 'bytes'],
     21: ['signature', 'bytes'],
+    22: ['cluster', 'ClusterFields'],
   },
+  ClusterFields: {
+    1: ['published_at', 'uint53'],
+    2: ['request_id', 'text'],
+    3: ['request_index', 'uint32'],
+    4: ['previous', 'PreviousEpoch'],
+  },
+  PreviousEpoch: { 1: ['epoch', 'text'], 2: ['last_id', 'uint32'], 3: ['published_at', 'uint53'] },
   RumorBundle: { 1: ['rumors', 'RumorMessage'], 2: ['tree', 'TreeStatus'] },
   TreeStatus: { 1: ['entries', 'TreeEntry'] },
   TreeEntry: {

@@ -32,12 +32,12 @@ export class ProtobufSignatureScheme implements SignatureScheme {
 
   sign(rumor: Rumor, signature: RumorSignature): Rumor {
     const raw = writeSignedRumor(rumor, signature, (bytes) => this.host.sign(bytes));
-    return plainRumor(rumor.origin, rumor.id, rumor.text, raw);
+    return plainRumor(rumor.origin, rumor.id, rumor.text, raw, rumor.cluster);
   }
 
   prepare(rumor: Rumor, signature: RumorSignature | undefined): Rumor {
     const raw = signature === undefined ? writeHashChainedRumor(rumor) : writeSignedRumor(rumor, signature, undefined);
-    return plainRumor(rumor.origin, rumor.id, rumor.text, raw);
+    return plainRumor(rumor.origin, rumor.id, rumor.text, raw, rumor.cluster);
   }
 
   completeSeries(series: readonly Rumor[]): void {

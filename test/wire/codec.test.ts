@@ -75,7 +75,7 @@ describe('encoding of malformed Unicode', () => {
   test.each(['\ud800', 'a\udc00b', '\ud83d\ud83d\ude00', `${'x'.repeat(40)}\ud800`, `\ud800${'é'.repeat(20_000)}`])(
     'encode replaces the unpaired surrogate in %j with U+FFFD, and encodedSize agrees',
     (text) => {
-      const packet = { kind: 'rumor', origin: 'A', id: 1, text, raw: undefined } as const;
+      const packet = { kind: 'rumor', origin: 'A', id: 1, text, raw: undefined, cluster: undefined } as const;
       const bytes = encode(packet, 'course');
       expect(bytes.length).toBe(encodedSize(packet));
       expect(decode(bytes, 'course')).toMatchObject({ text: new TextDecoder().decode(new TextEncoder().encode(text)) });

@@ -10,6 +10,8 @@ export interface NodeComponents {
   readonly settings: Settings;
   /** Name of the node's cluster, or undefined if the node is compatible with the EPFL course. */
   readonly cluster: string | undefined;
+  /** Current time in Unix milliseconds. Only nodes in a cluster have a wall clock. The value is 0 for other nodes. */
+  readonly wallTime: number;
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;

@@ -61,11 +61,11 @@ export class ReplicaTracker implements Timer {
    */
   onStatus({ want: wants, scope }: Status, from: Peer): void {
     const { context, peers } = this.parts;
-    const entry = wants.find(({ identifier }) => identifier === context.name);
+    const entry = wants.find(({ identifier }) => identifier === context.origin);
     if ((entry === undefined && scope.kind !== 'all') || peers.isUnvalidated(from)) return;
     const nextId = entry?.nextId ?? 1;
     if (nextId === this.nextIds.get(from)) return;
-    if (nextId > this.node.nextId(context.name)) this.nextIds.delete(from);
+    if (nextId > this.node.nextId(context.origin)) this.nextIds.delete(from);
     else this.nextIds.set(from, nextId);
     this.version++;
   }
@@ -77,7 +77,7 @@ export class ReplicaTracker implements Timer {
   fire(now: number): void {
     const open = [...this.requests].filter(({ id, replicas }) => this.countReplicas(id) < replicas);
     if (open.length === 0) return;
-    const own = this.parts.rumors.find(this.parts.context.name);
+    const own = this.parts.rumors.find(this.parts.context.origin);
     for (const { id } of open) {
       const rumor = own?.get(id);
       if (rumor !== undefined) this.node.delivery.offerToAll(rumor);
@@ -94,7 +94,7 @@ export class ReplicaTracker implements Timer {
   private poll(id: number): void {
     const { peers, vector, context } = this.parts;
     const challenge = {
-      ...vector.withEntry(want(context.name, this.node.nextId(context.name))),
+      ...vector.withEntry(want(context.origin, this.node.nextId(context.origin))),
       challenge: DEFAULT_ADDRESS_CHALLENGE,
     };
     for (let at = 0; at < peers.count; at++) {

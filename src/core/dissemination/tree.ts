@@ -108,7 +108,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** Handles a duplicate or out-of-order rumor. In Plumtree, a duplicate triggers a PRUNE (see `acknowledge`). */
   onKnown(rumor: Rumor, from: Peer): void {
-    const { now, name } = this.parts.context;
+    const { now, origin: name } = this.parts.context;
     const origin = this.parts.rumors.find(rumor.origin);
     const branch = origin && this.branches[origin.slot];
     const link = this.linkTo(from);
@@ -130,7 +130,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** Acknowledges a rumor with a tree entry. The entry prunes the link unless the sender is one of the parents. */
   private acknowledge(rumor: Rumor, origin: Origin, link: TreeLink): void {
-    if (origin.name !== this.parts.context.name) this.branchOf(origin).addExtra(link.peer, this.extraParents);
+    if (origin.name !== this.parts.context.origin) this.branchOf(origin).addExtra(link.peer, this.extraParents);
     this.announcements.add(link, origin.name, true);
     if (!this.delivery.isLoaded) return;
     // `spread` never sends to a peer that has declined this origin's rumors, so there is no need to track what such a
@@ -205,7 +205,7 @@ export class Tree implements Dissemination, StatusPolicy {
     // Without a branch, the entry requests the first rumors of the origin.
     if (origin === undefined || branch === undefined)
       return { origin: name, nextId: origin?.nextId ?? 1, age: 0, isWanted: true, hops: 0 };
-    const { now, name: ownName } = this.parts.context;
+    const { now, origin: ownName } = this.parts.context;
     const needsHops = branch.hops > 0 && link.subscriptions[origin.slot] === undefined;
     const hops = name === ownName ? HOPS_FROM_ORIGIN : needsHops ? branch.hops + 1 : 0;
     return { origin: name, nextId: origin.nextId, age: branch.ageAt(now), isWanted: branch.isChosen(link.peer), hops };
@@ -239,7 +239,7 @@ export class Tree implements Dissemination, StatusPolicy {
     if (origin === undefined || origin.nextId === 1) return;
     this.recordSubscription(entry, origin, link);
     if (nextId >= origin.nextId) this.announcements.cancel(link, origin.name);
-    if (origin.name === context.name) return;
+    if (origin.name === context.origin) return;
     if (this.branchOf(origin).adopt(link.peer)) this.announcements.add(link, origin.name, true);
     if (nextId === origin.nextId) this.considerParent(origin, nextId - 1, link.peer, at);
   }

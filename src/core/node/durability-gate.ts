@@ -7,6 +7,7 @@
 // all other affected packets are dropped like lost datagrams. Anti-entropy delivers the rumors later.
 
 import type { Outbox, Peer } from '../protocol/context.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import type { PeersterError } from '../protocol/errors.js';
 import type { Packet, Status } from '../protocol/packet.js';
 import type { DurableLog, IdRange, LogEntry } from '../rumors/log.js';
@@ -24,7 +25,8 @@ export class DurabilityGate implements DurableLog {
   private firstUnsyncedId = Number.POSITIVE_INFINITY;
 
   constructor(
-    private readonly name: string,
+    /** The origin of this node's rumors (`Context.origin`). */
+    private readonly origin: string,
     private readonly outbox: Pick<Outbox, 'send'>,
     private readonly log: DurableLog,
   ) {}
@@ -61,7 +63,7 @@ export class DurabilityGate implements DurableLog {
   }
 
   send(packet: Packet, to: Peer): void {
-    if (this.delayed === undefined || !revealsOwnData(packet, this.name)) this.outbox.send(packet, to);
+    if (this.delayed === undefined || !revealsOwnData(packet, this.origin)) this.outbox.send(packet, to);
     else if (this.log.full === undefined) this.delayed.push({ packet, to });
     else if (packet.kind === 'status' && packet.fingerprints === undefined)
       this.outbox.send(this.withoutUnsynced(packet), to);
@@ -69,7 +71,7 @@ export class DurabilityGate implements DurableLog {
 
   private withoutUnsynced(status: Status): Status {
     const want = status.want.map((each) =>
-      each.identifier === this.name ? { ...each, nextId: Math.min(each.nextId, this.firstUnsyncedId) } : each,
+      each.identifier === this.origin ? { ...each, nextId: Math.min(each.nextId, this.firstUnsyncedId) } : each,
     );
     return { ...status, want };
   }
@@ -87,18 +89,19 @@ export class DurabilityGate implements DurableLog {
   }
 }
 
-/** Returns whether a packet may reveal an ID or a message of the named node. */
-function revealsOwnData(packet: Packet, name: string): boolean {
+/** Returns whether a packet may reveal an ID or a message of the node that publishes under `own`. */
+function revealsOwnData(packet: Packet, own: string): boolean {
   switch (packet.kind) {
     case 'rumor':
+      return packet.origin === own;
     case 'private':
-      return packet.origin === name;
+      return packet.origin === nodeNameOf(own);
     case 'simple':
-      return packet.originalName === name;
+      return packet.originalName === nodeNameOf(own);
     case 'status':
-      return packet.fingerprints !== undefined || packet.want.some(({ identifier }) => identifier === name);
+      return packet.fingerprints !== undefined || packet.want.some(({ identifier }) => identifier === own);
     case 'tree':
-      return packet.entries.some(({ origin }) => origin === name);
+      return packet.entries.some(({ origin }) => origin === own);
     case 'strategyMessage':
       return true; // A strategy message is opaque, so assume that it may refer to any ID.
     case 'dataRequest':

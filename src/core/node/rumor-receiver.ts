@@ -59,7 +59,7 @@ export class RumorReceiver {
     const { outbox } = this.parts.context;
     this.node.strategy.onKnown(rumor, from);
     outbox.emit({ kind: 'dropped', reason, from, bytes: 0, rumor });
-    if (rumor.origin === this.parts.context.name) this.rejectOwn(rumor, from, reason);
+    if (rumor.origin === this.parts.context.origin) this.rejectOwn(rumor, from, reason);
     if (reason === 'forked' && this.signer?.chains.markForked(rumor.origin) === true && outbox.wants('forked'))
       outbox.emit({ kind: 'forked', rumor, from });
   }
@@ -110,6 +110,7 @@ export class RumorReceiver {
     const isAnnounced =
       rumor.text === '' &&
       rumor.raw === undefined &&
+      this.parts.cluster === undefined &&
       (this.parts.peers.dialect(from) === 'reference' || this.isAmbiguous(rumor, from));
     return isAnnounced ? 'announced' : this.parts.rumors.receive(rumor, from);
   }
@@ -182,7 +183,7 @@ export class RumorReceiver {
    */
   private checkOwnName(rumor: Rumor, from: Peer, isCollision: boolean): void {
     const { sequenceRecovery } = this.node;
-    if (rumor.origin !== this.parts.context.name) return;
+    if (rumor.origin !== this.parts.context.origin) return;
     if (isCollision) this.parts.rumors.log.durable?.onConflict();
     if (isCollision) sequenceRecovery?.onConflict(rumor.id);
     else sequenceRecovery?.onOwnRumorReceived(rumor.id);

@@ -38,6 +38,30 @@ export interface Rumor {
   readonly text: string;
   /** The original encoding of the RumorMessage. Set only if re-encoding the fields would produce different bytes. */
   readonly raw: Uint8Array | undefined;
+  /** Set if the rumor was published in a cluster. A route rumor loses these fields once a later rumor follows it. */
+  readonly cluster: ClusterFields | undefined;
+}
+
+/** The additional fields of a rumor that was published in a cluster. */
+export interface ClusterFields {
+  /** Publication time according to the origin's clock, in Unix milliseconds. */
+  readonly publishedAt: number;
+  /** ID of the client request that published the message, or an empty string if the request had none. */
+  readonly requestId: string;
+  /** Index of the message in its request, which is 0 unless the request is a batch. */
+  readonly requestIndex: number;
+  /** Set in the first message of an epoch if the node has an earlier epoch on disk. */
+  readonly previous: PreviousEpoch | undefined;
+}
+
+/** The epoch in which a node last published before it restarted, according to the node's disk. */
+export interface PreviousEpoch {
+  /** The epoch, or an empty string if the node was not in a cluster. */
+  readonly epoch: string;
+  /** ID of the epoch's last message. */
+  readonly lastId: number;
+  /** Publication time of that message in Unix milliseconds, or 0 if it is unknown. */
+  readonly publishedAt: number;
 }
 
 /** One entry of a version vector. The sender has every rumor of origin `identifier` with an ID below `nextId`. */
@@ -298,8 +322,8 @@ export function simple(originalName: string, relayPeerAddr: string, contents: st
   return { kind: 'simple', originalName, relayPeerAddr, contents };
 }
 
-export function rumor(origin: string, id: number, text: string, raw?: Uint8Array): Rumor {
-  return { kind: 'rumor', origin, id, text, raw };
+export function rumor(origin: string, id: number, text: string, raw?: Uint8Array, cluster?: ClusterFields): Rumor {
+  return { kind: 'rumor', origin, id, text, raw, cluster };
 }
 
 /**

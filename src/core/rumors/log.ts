@@ -12,7 +12,7 @@ import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type Rumor, rumor } from '../protocol/packet.js';
+import { type ClusterFields, type Rumor, rumor } from '../protocol/packet.js';
 
 /** The bounded, append-only log of the messages that a node has accepted. */
 export class MessageLog {
@@ -196,6 +196,8 @@ export interface LogEntry {
   readonly receivedFrom: Peer | undefined;
   /** Time at which the node accepted the message, in monotonic milliseconds. */
   readonly at: number;
+  /** The rumor's cluster fields. The property is absent outside a cluster, which saves memory. */
+  readonly cluster?: ClusterFields | undefined;
 }
 
 /** A log entry together with its position in the log. */
@@ -472,8 +474,8 @@ export class RestoredMessages {
   }
 
   private readAt(index: number): Rumor {
-    const { origin, id, text, raw } = this.source.read(this.positions[index] as number);
-    return rumor(origin, id, text, raw);
+    const { origin, id, text, raw, cluster } = this.source.read(this.positions[index] as number);
+    return rumor(origin, id, text, raw, cluster);
   }
 
   /** Returns the index of the first ID that is at least `id`. The binary search is skipped if the IDs have no gaps. */

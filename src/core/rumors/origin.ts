@@ -3,8 +3,8 @@
 //
 // Route rumors are stored implicitly, because they would otherwise fill the memory of an idle network. Any ID from
 // `firstRetainedId` up to `nextId` that has no stored message is a route rumor. As an exception, a route rumor with an
-// original encoding (for example a signature) stays in `rumors` while it is the origin's last rumor. After that, the
-// signature of the next rumor covers it.
+// original encoding (for example a signature) or with cluster fields stays in `rumors` while it is the origin's last
+// rumor. After that, the signature of the next rumor covers it.
 //
 // After log corruption or a restore from an old backup, an ID without a message may belong to a lost message. Such IDs
 // are in `lostRange` until peers have sent the rumors again (docs/design/storage.md).
@@ -86,7 +86,10 @@ export class Origin {
    * signed route rumor, this value therefore excludes the trailing route rumors, so that the node fetches them again.
    */
   get storedNextId(): number {
-    return this.rumors.at(-1)?.text === '' ? Math.max(this.firstRetainedId, this.nextMessageId) : this.nextId;
+    const last = this.rumors.at(-1);
+    return last?.text === '' && last.raw !== undefined
+      ? Math.max(this.firstRetainedId, this.nextMessageId)
+      : this.nextId;
   }
 
   /** The newest rumor with a payload, or undefined if there is none. */
@@ -108,8 +111,9 @@ export class Origin {
   /** Appends a rumor, whose ID must equal `nextId`. */
   append(next: Rumor): void {
     this.removeRouteRumor();
-    if (next.text !== '' || (next.raw !== undefined && next.raw.length <= LIMITS.routeRumorBytes))
-      this.insertRumor(this.rumors.length, next);
+    const isWorthKeeping =
+      next.raw === undefined ? next.cluster !== undefined : next.raw.length <= LIMITS.routeRumorBytes;
+    if (next.text !== '' || isWorthKeeping) this.insertRumor(this.rumors.length, next);
     this.nextId = next.id + 1;
   }
 

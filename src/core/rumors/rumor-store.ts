@@ -18,7 +18,7 @@ import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
-import { type Rumor, rumor, type Status, want } from '../protocol/packet.js';
+import { type ClusterFields, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
 import {
   type DataLossScope,
   type DurableLog,
@@ -101,8 +101,8 @@ export class RumorStore {
     }
     this.losses = losses;
     for (const origin of this.origins)
-      if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.markLost();
-    const own = this.find(this.context.name);
+      if (losses === 'all' || (losses === 'own' && origin.name === this.context.origin)) origin.markLost();
+    const own = this.find(this.context.origin);
     // Before the restart, the node had already published messages with higher IDs than the lost ones.
     if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
@@ -113,7 +113,7 @@ export class RumorStore {
   /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
   pickOriginsToRepair(): readonly Origin[] {
     if (this.losses === undefined) return [];
-    const { random, name } = this.context;
+    const { random, origin: name } = this.context;
     const all = this.origins.filter(({ lostRange }) => lostRange !== undefined);
     this.losses = all.some((origin) => origin.name !== name) ? 'all' : all.length > 0 ? 'own' : undefined;
     const due = all.filter(
@@ -136,15 +136,19 @@ export class RumorStore {
   }
 
   /** Creates and accepts this node's next rumor, signed if `signer` is given. Throws IDS_EXHAUSTED if no ID is left. */
-  issue(text: string, signer?: { sign(rumor: Rumor): Rumor }): { rumor: Rumor; position: number } {
-    const own = this.find(this.context.name) ?? this.admit(this.context.name, undefined, true);
+  issue(
+    text: string,
+    signer?: { sign(rumor: Rumor): Rumor },
+    cluster?: ClusterFields,
+  ): { rumor: Rumor; position: number } {
+    const own = this.find(this.context.origin) ?? this.admit(this.context.origin, undefined, true);
     if (own.nextId > LIMITS.maxRumorId)
       throw limitError(
         'IDS_EXHAUSTED',
         'maxRumorId',
         `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`,
       );
-    const plain = rumor(own.name, own.nextId, text);
+    const plain = rumor(own.name, own.nextId, text, undefined, cluster);
     const next = signer?.sign(plain) ?? plain;
     const position = this.log.next;
     own.sendsPlaceholders = true;
@@ -154,7 +158,7 @@ export class RumorStore {
 
   /** Advances this node's next ID to at least `nextId`, and marks the skipped IDs as lost messages. */
   skipOwnIds(nextId: number): void {
-    const { name } = this.context;
+    const { origin: name } = this.context;
     const firstLost = this.find(name)?.nextId ?? 1;
     if (nextId <= firstLost) return;
     const own = this.restoreOrigin(name, undefined);
@@ -314,7 +318,7 @@ export class RumorStore {
    */
   listOriginsToPersist(needsRecord: (origin: Origin) => boolean): readonly Origin[] {
     return this.origins.filter(
-      (origin) => origin.name !== this.context.name && (origin.nextId > origin.nextMessageId || needsRecord(origin)),
+      (origin) => origin.name !== this.context.origin && (origin.nextId > origin.nextMessageId || needsRecord(origin)),
     );
   }
 
@@ -325,7 +329,7 @@ export class RumorStore {
 
   private restoreMessages(name: string, messages: RestoredMessages): void {
     const [first, last] = messages.firstAndLast;
-    const nextHop = name === this.context.name ? undefined : last.receivedFrom;
+    const nextHop = name === this.context.origin ? undefined : last.receivedFrom;
     this.restoreOrigin(name, first.receivedFrom).restore(messages, nextHop);
   }
 
@@ -346,7 +350,7 @@ export class RumorStore {
       this.record(rumor, from);
       // A node sends empty rumors in place of its own lost messages, but never for other origins. Only its own
       // recovered messages must therefore be sent to the peers again.
-      return origin.name === this.context.name ? 'recovered' : 'known';
+      return origin.name === this.context.origin ? 'recovered' : 'known';
     }
     if (rumor.text === '') return 'known';
     const stored = origin.get(rumor.id);
@@ -403,15 +407,19 @@ export class RumorStore {
     origin.append(rumor);
     this.version++;
     if (rumor.text !== '') this.record(rumor, from);
-    else if (origin.name === this.context.name) this.messageLog?.durable?.append(this.entryOf(rumor, from), rumor.raw);
+    else if (origin.name === this.context.origin)
+      this.messageLog?.durable?.append(this.entryOf(rumor, from), rumor.raw);
   }
 
   private record(rumor: Rumor, from: Peer | undefined): void {
     this.log.append(this.entryOf(rumor, from), rumor.raw);
   }
 
-  private entryOf({ origin, id, text }: Rumor, from: Peer | undefined): LogEntry {
-    return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: from, at: this.context.now };
+  private entryOf({ origin, id, text, cluster }: Rumor, receivedFrom: Peer | undefined): LogEntry {
+    const at = this.context.now;
+    return cluster === undefined
+      ? { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at }
+      : { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at, cluster };
   }
 }
 

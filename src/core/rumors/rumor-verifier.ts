@@ -58,7 +58,7 @@ export class RumorVerifier {
     if (!this.chains.mustBeSigned(received.origin)) {
       if (signature === undefined) return received;
       if (this.rumors.find(received.origin)?.lastMessage !== undefined)
-        return rumor(received.origin, received.id, received.text);
+        return rumor(received.origin, received.id, received.text, undefined, received.cluster);
     }
     const arrival = { rumor: received, from, signature };
     const others = this.arrivals.get(received.origin);

@@ -9,6 +9,7 @@
 
 import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredState } from '../../core/rumors/log.js';
@@ -162,13 +163,13 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   append(entry: LogEntry, raw: Uint8Array | undefined): void {
-    const { kind, origin, id, firstId, text, destination } = entry;
+    const { kind, origin, id, firstId, text, destination, cluster } = entry;
     const at = this.options.clock.toWall(entry.at);
     const isOwn = entry.receivedFrom === undefined;
     if (isOwn && raw !== undefined) this.recordSigningKey(id, raw);
     const metadata = isOwn ? this.takeRequest(id) : this.renewIncarnationFor(origin);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
-    const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw };
+    const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw, cluster };
     if ((kind === 'rumor' || kind === 'gap') && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     if (this.deferred.length === 0 && (!isOwn || raw === undefined)) return void this.store.append(message, metadata);
     this.deferred.push(() => this.store.append(message, metadata));
@@ -311,7 +312,7 @@ export class NodeStorage implements DurableLog, StorageControl {
    * @returns The metadata records to save, or undefined if the incarnation does not change.
    */
   private renewIncarnationFor(origin: string): readonly MetadataRecord[] | undefined {
-    if (origin !== this.name || this.hasRenewed) return undefined;
+    if (this.hasRenewed || nodeNameOf(origin) !== this.name) return undefined;
     this.hasRenewed = true;
     return [{ key: INCARNATION_KEY, value: this.options.newIncarnation() }];
   }

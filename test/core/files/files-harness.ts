@@ -48,6 +48,7 @@ export class FilesHarness {
     const clock = (): number => this.now;
     const context: Context = {
       name: 'Me',
+      origin: 'Me',
       get now() {
         return clock();
       },

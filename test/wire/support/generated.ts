@@ -30,7 +30,16 @@ export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): Go
       };
     }
     case 'rumor':
-      return { ...empty, rumor: { origin: packet.origin, id: packet.id, text: packet.text, ...signatureOf(packet) } };
+      return {
+        ...empty,
+        rumor: {
+          origin: packet.origin,
+          id: packet.id,
+          text: packet.text,
+          cluster: undefined,
+          ...signatureOf(packet),
+        },
+      };
     case 'status':
       return { ...empty, status: statusOf(packet) };
     case 'private':
@@ -77,7 +86,7 @@ export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): Go
       return {
         ...empty,
         bundle: {
-          rumors: packet.rumors.map(({ origin, id, text }) => ({ origin, id, text })),
+          rumors: packet.rumors.map(({ origin, id, text }) => ({ origin, id, text, cluster: undefined })),
           tree: packet.tree === undefined ? undefined : treeOf(packet.tree),
         },
       };

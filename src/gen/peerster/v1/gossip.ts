@@ -124,7 +124,10 @@ export interface SimpleMessage {
  * Fields 16 to 21 are used only if the origin signs its rumors. See "Signed rumors" in docs/reference/protocol.md.
  */
 export interface RumorMessage {
-  /** The name of the node that published the rumor, 1 to 255 bytes of UTF-8. */
+  /**
+   * The name of the node that published the rumor, 1 to 255 bytes of UTF-8. In a cluster, the name is followed by the
+   * byte 0x1F and the node's epoch.
+   */
   origin?:
     | string
     | undefined;
@@ -172,7 +175,49 @@ export interface RumorMessage {
    * The 64-byte Ed25519 signature over all preceding bytes of the encoded message. This field must be encoded last.
    * This field is a Peerster extension.
    */
-  signature?: Uint8Array | undefined;
+  signature?:
+    | Uint8Array
+    | undefined;
+  /**
+   * Set if the rumor was published in a cluster. In a signed rumor, this field precedes fields 16 to 21. This field is
+   * a Peerster extension.
+   */
+  cluster: ClusterFields | undefined;
+}
+
+/**
+ * The additional fields of a rumor that was published in a cluster. See "Epochs and expiry" in
+ * docs/reference/protocol.md.
+ */
+export interface ClusterFields {
+  /** The publication time according to the origin's clock, in milliseconds since 1970-01-01 UTC. */
+  publishedAt?:
+    | bigint
+    | undefined;
+  /** The ID of the client request that published the message. Omitted if the request had none. */
+  requestId?:
+    | string
+    | undefined;
+  /** The index of the message in its batch. Omitted if the index is 0. */
+  requestIndex?:
+    | number
+    | undefined;
+  /** Set in the first message of an epoch if the node has an earlier epoch on disk. */
+  previous: PreviousEpoch | undefined;
+}
+
+/** The epoch in which a node last published before it restarted, according to the node's disk. */
+export interface PreviousEpoch {
+  /** The epoch as 16 lowercase hexadecimal digits, or an empty string if the node was not in a cluster. */
+  epoch?:
+    | string
+    | undefined;
+  /** The ID of the epoch's last message. */
+  lastId?:
+    | number
+    | undefined;
+  /** The publication time of that message in milliseconds since 1970-01-01 UTC, or 0 if it is unknown. */
+  publishedAt?: bigint | undefined;
 }
 
 /** A protocol extension that carries several rumors in one datagram. */
@@ -1084,6 +1129,7 @@ function createBaseRumorMessage(): RumorMessage {
     key: undefined,
     nextHash: undefined,
     signature: undefined,
+    cluster: undefined,
   };
 }
 
@@ -1115,6 +1161,9 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     }
     if (message.signature !== undefined) {
       writer.uint32(170).bytes(message.signature);
+    }
+    if (message.cluster !== undefined) {
+      ClusterFields.encode(message.cluster, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -1204,6 +1253,14 @@ export const RumorMessage: MessageFns<RumorMessage> = {
             message.signature = reader.bytes();
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.cluster = ClusterFields.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1243,6 +1300,7 @@ export const RumorMessage: MessageFns<RumorMessage> = {
         ? bytesFromBase64(object.next_hash)
         : undefined,
       signature: isSet(object.signature) ? bytesFromBase64(object.signature) : undefined,
+      cluster: isSet(object.cluster) ? ClusterFields.fromJSON(object.cluster) : undefined,
     };
   },
 
@@ -1275,6 +1333,9 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     if (message.signature !== undefined) {
       obj.signature = base64FromBytes(message.signature);
     }
+    if (message.cluster !== undefined) {
+      obj.cluster = ClusterFields.toJSON(message.cluster);
+    }
     return obj;
   },
 
@@ -1292,6 +1353,259 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     message.key = object.key ?? undefined;
     message.nextHash = object.nextHash ?? undefined;
     message.signature = object.signature ?? undefined;
+    message.cluster = (object.cluster !== undefined && object.cluster !== null)
+      ? ClusterFields.fromPartial(object.cluster)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseClusterFields(): ClusterFields {
+  return { publishedAt: undefined, requestId: undefined, requestIndex: undefined, previous: undefined };
+}
+
+export const ClusterFields: MessageFns<ClusterFields> = {
+  encode(message: ClusterFields, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.publishedAt !== undefined) {
+      if (BigInt.asUintN(64, message.publishedAt) !== message.publishedAt) {
+        throw new globalThis.Error("value provided for field message.publishedAt of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.publishedAt);
+    }
+    if (message.requestId !== undefined) {
+      writer.uint32(18).string(message.requestId);
+    }
+    if (message.requestIndex !== undefined) {
+      writer.uint32(24).uint32(message.requestIndex);
+    }
+    if (message.previous !== undefined) {
+      PreviousEpoch.encode(message.previous, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClusterFields {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClusterFields();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.publishedAt = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.requestIndex = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.previous = PreviousEpoch.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ClusterFields {
+    return {
+      publishedAt: isSet(object.publishedAt)
+        ? BigInt(object.publishedAt)
+        : isSet(object.published_at)
+        ? BigInt(object.published_at)
+        : undefined,
+      requestId: isSet(object.requestId)
+        ? globalThis.String(object.requestId)
+        : isSet(object.request_id)
+        ? globalThis.String(object.request_id)
+        : undefined,
+      requestIndex: isSet(object.requestIndex)
+        ? globalThis.Number(object.requestIndex)
+        : isSet(object.request_index)
+        ? globalThis.Number(object.request_index)
+        : undefined,
+      previous: isSet(object.previous) ? PreviousEpoch.fromJSON(object.previous) : undefined,
+    };
+  },
+
+  toJSON(message: ClusterFields): unknown {
+    const obj: any = {};
+    if (message.publishedAt !== undefined) {
+      obj.publishedAt = message.publishedAt.toString();
+    }
+    if (message.requestId !== undefined) {
+      obj.requestId = message.requestId;
+    }
+    if (message.requestIndex !== undefined) {
+      obj.requestIndex = Math.round(message.requestIndex);
+    }
+    if (message.previous !== undefined) {
+      obj.previous = PreviousEpoch.toJSON(message.previous);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ClusterFields>): ClusterFields {
+    return ClusterFields.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ClusterFields>): ClusterFields {
+    const message = createBaseClusterFields();
+    message.publishedAt = (object.publishedAt !== undefined && object.publishedAt !== null)
+      ? BigInt(object.publishedAt)
+      : undefined;
+    message.requestId = object.requestId ?? undefined;
+    message.requestIndex = object.requestIndex ?? undefined;
+    message.previous = (object.previous !== undefined && object.previous !== null)
+      ? PreviousEpoch.fromPartial(object.previous)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePreviousEpoch(): PreviousEpoch {
+  return { epoch: undefined, lastId: undefined, publishedAt: undefined };
+}
+
+export const PreviousEpoch: MessageFns<PreviousEpoch> = {
+  encode(message: PreviousEpoch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.epoch !== undefined) {
+      writer.uint32(10).string(message.epoch);
+    }
+    if (message.lastId !== undefined) {
+      writer.uint32(16).uint32(message.lastId);
+    }
+    if (message.publishedAt !== undefined) {
+      if (BigInt.asUintN(64, message.publishedAt) !== message.publishedAt) {
+        throw new globalThis.Error("value provided for field message.publishedAt of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.publishedAt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PreviousEpoch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePreviousEpoch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lastId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.publishedAt = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PreviousEpoch {
+    return {
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : undefined,
+      publishedAt: isSet(object.publishedAt)
+        ? BigInt(object.publishedAt)
+        : isSet(object.published_at)
+        ? BigInt(object.published_at)
+        : undefined,
+    };
+  },
+
+  toJSON(message: PreviousEpoch): unknown {
+    const obj: any = {};
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
+    if (message.lastId !== undefined) {
+      obj.lastId = Math.round(message.lastId);
+    }
+    if (message.publishedAt !== undefined) {
+      obj.publishedAt = message.publishedAt.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<PreviousEpoch>): PreviousEpoch {
+    return PreviousEpoch.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreviousEpoch>): PreviousEpoch {
+    const message = createBasePreviousEpoch();
+    message.epoch = object.epoch ?? undefined;
+    message.lastId = object.lastId ?? undefined;
+    message.publishedAt = (object.publishedAt !== undefined && object.publishedAt !== null)
+      ? BigInt(object.publishedAt)
+      : undefined;
     return message;
   },
 };

@@ -1,6 +1,9 @@
 // Encodes and decodes the records of the on-disk log. Each record consists of an 8-byte frame and a body. The frame
 // contains the length and a CRC-32 checksum, so that torn writes and corruption can be detected.
+
+import type { ClusterFields } from '../../../core/protocol/packet.js';
 import type { LogEntry, LogEntryKind } from '../../../core/rumors/log.js';
+import { CLUSTER_FIELDS_TAG, readClusterFields, writeClusterFields } from '../../../wire/cluster-fields.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
@@ -81,6 +84,7 @@ function writeMessage(target: Uint8Array, message: StoredMessage, metadata: read
   end = writeUintField(target, end, 0x38, message.at);
   if (raw !== undefined) end = writeBytesField(target, end, 0x42, raw);
   if (message.firstId !== undefined) end = writeUintField(target, end, 0x78, message.firstId);
+  if (message.cluster !== undefined) end = writeClusterFields(target, end, message.cluster);
   for (const { key, value } of metadata) {
     const start = beginLengthDelimitedField(target, end, 0x4a);
     end = endLengthDelimitedField(target, start, writeFields(target, start, [key, value]));
@@ -95,6 +99,7 @@ function readMessage(reader: ProtobufReader): StoredMessage {
   let receivedFrom: string | undefined;
   let raw: Uint8Array | undefined;
   let firstId: number | undefined;
+  let cluster: ClusterFields | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) origin = reader.name();
@@ -106,9 +111,10 @@ function readMessage(reader: ProtobufReader): StoredMessage {
     else if (tag === 0x38) at = reader.uint53();
     else if (tag === 0x42) raw = reader.copy();
     else if (tag === 0x78) firstId = reader.uint32();
+    else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
     else reader.skip(tag, 0);
   }
-  return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw };
+  return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw, cluster };
 }
 
 function entryKindOf(number: number): LogEntryKind {
