@@ -28,7 +28,7 @@ const SECTIONS = {
     'guides',
     'node-libraries external-nodes conformance maelstrom grading epfl-course epfl-course-2021 lessons',
   ),
-  Concepts: inDirectory('concepts', 'gossip delivery-guarantees simulation outcomes threat-model comparison'),
+  Concepts: inDirectory('concepts', 'gossip delivery-guarantees clusters simulation outcomes threat-model comparison'),
   Reference: inDirectory(
     'reference',
     `api cli settings network-file grading-file python-client go-client typescript-client

@@ -40,6 +40,7 @@ import {
   type Dialect,
   type Packet,
   type RouteControlPacket,
+  STANDARD_CAPABILITIES,
   type Status,
   type Want,
   want,
@@ -704,14 +705,20 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.settings = options.settings;
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
-    this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.capabilitiesOf);
+    this.peers = new Peers(
+      this,
+      options.settings,
+      options.isSelf,
+      options.peers,
+      listener,
+      options.capabilitiesOf,
+      options.cluster === undefined ? 0 : STANDARD_CAPABILITIES,
+    );
     this.rumors = new RumorStore(this, this.peers, memoryLimits(options.memory, options.settings), takesAnyOrder);
     const { extensions, signatures } = options.settings;
     this.vector = new LocalVersionVector(
       this.rumors,
-      extensions === 0
-        ? 0
-        : Capability.bundles | Capability.routes | capabilities | (signatures * Capability.signatures),
+      extensions === 0 ? 0 : STANDARD_CAPABILITIES | capabilities | (signatures * Capability.signatures),
     );
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
   }

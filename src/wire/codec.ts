@@ -27,6 +27,7 @@ import {
   treeStatus,
 } from '../core/protocol/packet.js';
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
+import { packetOffset } from './cluster-header.js';
 import {
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
@@ -91,7 +92,8 @@ let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;
 
 /**
- * Decodes a datagram. This function never throws.
+ * Decodes a datagram. This function never throws. It skips the header of any cluster, so a node must call
+ * `checkClusterHeader` first.
  *
  * Only the block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
  *
@@ -101,7 +103,7 @@ let slabUsed = 0;
  */
 export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason {
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
-  reader.open(bytes, 0, bytes.length);
+  reader.open(bytes, packetOffset(bytes), bytes.length);
   let field = 0;
   let messages = 0;
   let offset = 0;
@@ -120,7 +122,8 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
     } else reader.skip(tag, FIELDS);
   }
   if (reader.malformed) return 'malformed';
-  if (messages !== 1) return messages === 0 && bytes.length > 0 ? 'unknown-kind' : 'bad-message-count';
+  if (messages !== 1)
+    return messages === 0 && bytes.length > packetOffset(bytes) ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, offset, end);
   const packet = readMessage(field, dialect);
   if (reader.malformed || greeted === undefined || typeof packet === 'string' || packet.kind !== 'status')

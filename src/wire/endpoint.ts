@@ -5,10 +5,12 @@
 // for the same peer can share a bundle. Data requests and replies bypass the queue.
 
 import { Node, type NodeOptions } from '../core/node.js';
+import { clusterHeaderBytes } from '../core/protocol/cluster.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import type { LimitName } from '../core/protocol/limits.js';
 import { Capability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
+import { checkClusterHeader, withClusterHeader, withoutClusterHeader } from './cluster-header.js';
 import {
   type Bundle,
   bundle,
@@ -27,7 +29,7 @@ export class Endpoint implements Outbox {
   private readonly sendQueue: SendQueue;
 
   constructor(private readonly options: EndpointOptions) {
-    this.sendQueue = new SendQueue(options.host, options.counters);
+    this.sendQueue = new SendQueue(options.host, options.counters, options.cluster);
     this.node = new Node({ ...options, outbox: this });
   }
 
@@ -37,10 +39,12 @@ export class Endpoint implements Outbox {
    */
   onDatagram(bytes: Uint8Array, from: Peer, now: number): void {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
+    const rejection = checkClusterHeader(bytes, this.options.cluster, from);
+    if (rejection !== undefined) return this.emit(rejection);
     const packet = decode(bytes, this.node.peerDialect(from));
     if (typeof packet === 'string') return this.drop(packet, from, bytes.length);
     this.options.counters.countIn(counterLabelOf(packet), bytes.length);
-    if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, bytes);
+    if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
     this.node.advanceTo(now);
     receiveDatagram(this.node, packet, from, bytes.length);
   }
@@ -70,7 +74,7 @@ export class Endpoint implements Outbox {
   }
 
   sizeOf(packet: Packet): number {
-    return encodedSize(packet);
+    return clusterHeaderBytes(this.options.cluster) + encodedSize(packet);
   }
 
   wants(kind: EventKind): boolean {
@@ -147,7 +151,11 @@ export class BundlingQueue {
         addToBatch((batches ??= new Map()), packet, to);
       else send(packet, to);
     }
-    batches?.forEach((batch, to) => sendBatch(batch, node.settings.maxBundleBytes, (datagram) => send(datagram, to)));
+    batches?.forEach((batch, to) =>
+      sendBatch(batch, node.settings.maxBundleBytes - clusterHeaderBytes(node.cluster), (datagram) =>
+        send(datagram, to),
+      ),
+    );
   }
 }
 
@@ -166,6 +174,7 @@ export class SendQueue {
   constructor(
     private readonly host: DatagramSender,
     private readonly counters: PacketCounters,
+    private readonly cluster?: string,
   ) {}
 
   /**
@@ -193,8 +202,9 @@ export class SendQueue {
   }
 
   private send(packet: Packet | Bundle, bytes: Uint8Array, to: Peer): void {
-    this.counters.countOut(counterLabelOf(packet), bytes.length);
-    this.host.send(bytes, to);
+    const datagram = withClusterHeader(bytes, this.cluster);
+    this.counters.countOut(counterLabelOf(packet), datagram.length);
+    this.host.send(datagram, to);
   }
 
   private bytesOf(packet: Packet | Bundle, to: Peer, node: Node): Uint8Array {

@@ -48,10 +48,16 @@ export function formatExplanation(explanation: Explanation): readonly string[] {
   if (explanation.json !== undefined) return [heading, ...jsonLines(explanation.json)];
   return [
     heading,
+    ...headerLines(explanation),
     ...explanation.fields.flatMap((field) => fieldLines(field, 0)),
     dialectLine(explanation),
     dispositionLine(explanation),
   ];
+}
+
+function headerLines({ header }: Explanation): readonly string[] {
+  if (header === undefined) return [];
+  return [`${'0'.padStart(6)}  ${'cluster header'.padEnd(34)} "${header.cluster}" (format ${header.format})`];
 }
 
 function jsonLines({ Header: { Source, RelayedBy, Destination }, Msg }: JsonPacket): readonly string[] {
@@ -91,8 +97,8 @@ function dialectLine({ senderDialect, capabilities, dialect }: Explanation): str
     : `dialect: course, with extensions (capabilities ${capabilities})`;
 }
 
-function dispositionLine({ disposition }: Explanation): string {
+function dispositionLine({ disposition, header }: Explanation): string {
   return disposition.dropped
     ? `dropped: ${disposition.reason}: ${disposition.message}`
-    : `accepted: ${disposition.kind}`;
+    : `accepted${header === undefined ? '' : ` in cluster "${header.cluster}"`}: ${disposition.kind}`;
 }

@@ -2,10 +2,12 @@
 // this file records byte offsets and reports where and why a datagram is malformed.
 
 import { bytesEqual, toHex } from '../core/hashing/hash.js';
+import { type ClusterHeader } from '../core/protocol/cluster.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validation.js';
+import { CLUSTER_MARKER, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
 import { type Bundle, decode, unbundle } from './codec.js';
 import { findField, isMessageName, type KnownField, type MessageName } from './explain-schema.js';
 import { type JsonPacket, parseJsonPacket } from './json-packets.js';
@@ -14,6 +16,8 @@ import { type JsonPacket, parseJsonPacket } from './json-packets.js';
 export interface Explanation {
   /** Size of the datagram, in bytes. */
   readonly bytes: number;
+  /** The cluster header, if the datagram has one. Only the members of that cluster accept the datagram. */
+  readonly header?: ClusterHeader;
   /** The fields of the datagram, up to the first parse error. */
   readonly fields: readonly ExplainedField[];
   /** The dialect in which the datagram was decoded. */
@@ -39,19 +43,40 @@ type Disposition =
 export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   const parser = new DatagramParser(bytes, dialect);
   const oversize = bytes.length > LIMITS.datagramBytes;
-  const fields = oversize ? [] : parser.packet();
-  const packet = decode(bytes, dialect);
+  const header = readClusterHeader(bytes);
+  const headerError = oversize ? undefined : findHeaderError(bytes, header);
+  const fields = oversize || headerError !== undefined ? [] : parser.packet();
+  const packet = headerError?.reason ?? decode(bytes, dialect);
   const json = parseJsonPacket(bytes);
   const status = typeof packet === 'object' ? unbundle(packet).find((each) => each.kind === 'status') : undefined;
   return {
     bytes: bytes.length,
+    ...(header !== undefined && { header }),
     fields,
     dialect,
     senderDialect: status === undefined ? null : status.route === undefined ? 'course' : 'reference',
     capabilities: status?.capabilities ?? 0,
-    disposition: dispositionOf(packet, fields, parser, bytes.length),
+    disposition: headerError ?? dispositionOf(packet, fields, parser, bytes.length),
     ...(json !== undefined && { json }),
   };
+}
+
+function findHeaderError(
+  bytes: Uint8Array,
+  header: ClusterHeader | undefined,
+): (Disposition & { dropped: true }) | undefined {
+  if (bytes[0] !== CLUSTER_MARKER || header?.format === PLAIN_FORMAT) return undefined;
+  return header === undefined
+    ? {
+        dropped: true,
+        reason: 'malformed',
+        message: 'at byte 0: the cluster header is truncated or has an invalid name',
+      }
+    : {
+        dropped: true,
+        reason: 'unknown-kind',
+        message: `the cluster header has the unsupported format ${header.format}`,
+      };
 }
 
 function dispositionOf(
@@ -152,6 +177,7 @@ class DatagramParser {
 
   /** Parses the datagram and returns its fields, up to the first error. */
   packet(): readonly ExplainedField[] {
+    this.position = packetOffset(this.bytes);
     return this.fields('GossipPacket', this.bytes.length);
   }
 

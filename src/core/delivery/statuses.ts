@@ -1,6 +1,7 @@
 // Helpers that decide what may be sent to a particular peer, given its dialect, capabilities and amplification budget.
 
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
+import { clusterHeaderBytes } from '../protocol/cluster.js';
 import type { Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
@@ -44,8 +45,8 @@ export const MAX_CHEAP_STATUS_BYTES = 4_096;
  * Returns how many bytes of version vector entries may be sent to a peer in one Status. Traffic to an unvalidated peer
  * is capped, so the result leaves room for another Status or a short rumor when possible.
  */
-export function maxStatusBytesFor({ settings, peers }: NodeComponents, peer: Peer): number {
-  const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES;
+export function maxStatusBytesFor({ settings, peers, cluster }: NodeComponents, peer: Peer): number {
+  const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES - clusterHeaderBytes(cluster);
   return Math.min(
     settings.maxStatusBytes,
     Math.max(0, budget - 2 * MAX_PROBE_BYTES, Math.min(budget, MAX_PROBE_BYTES - STATUS_HEADER_BYTES)),

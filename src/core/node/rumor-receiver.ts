@@ -125,6 +125,7 @@ export class RumorReceiver {
    */
   private isAmbiguous(rumor: Rumor, from: Peer): boolean {
     const { peers } = this.parts;
+    if (this.parts.cluster !== undefined) return false;
     if (rumor.id === 1 || !peers.isUnvalidated(from) || peers.isDialectKnown(from)) return false;
     return this.countAmbiguous(rumor) < AMBIGUOUS_ACCEPT_COUNT;
   }

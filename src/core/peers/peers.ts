@@ -44,8 +44,16 @@ export class Peers extends PeerTable {
     private readonly listener: RemovalListener,
     /** Returns a peer's capabilities if the host knows them. Such a peer needs no address validation. */
     private readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined,
+    /** The capabilities that every peer has without announcing them. The value is 0 outside a cluster (N6). */
+    private readonly assumedCapabilities = 0,
   ) {
     super(configured, isSelf);
+  }
+
+  protected override addRecord(peer: Peer): Neighbor {
+    const neighbor = super.addRecord(peer);
+    neighbor.capabilities = this.assumedCapabilities;
+    return neighbor;
   }
 
   /**
@@ -198,8 +206,9 @@ export class Peers extends PeerTable {
     if (this.limiter?.isAcknowledgedBy(status, from)) this.markValidated(from);
     const neighbor = this.find(from);
     if (neighbor === undefined) return;
-    neighbor.capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
-    neighbor.dialect = status.route === undefined ? 'course' : 'reference';
+    const announced = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
+    neighbor.capabilities = announced | this.assumedCapabilities;
+    neighbor.dialect = status.route === undefined || this.assumedCapabilities !== 0 ? 'course' : 'reference';
     if (status.wantsName) neighbor.set(NeighborFlag.wantsName, true);
     if (!neighbor.supports(Capability.routes)) neighbor.name = undefined;
     else if (status.name !== undefined && !this.isUnvalidated(from)) this.setName(neighbor, status.name);
@@ -251,9 +260,9 @@ export class Peers extends PeerTable {
     return (this.capabilities(peer) & capability) !== 0;
   }
 
-  /** Returns the capability bits that a peer has announced, or 0 if there are none. */
+  /** Returns the capability bits that a peer has announced or is assumed to have. */
   capabilities(peer: Peer): number {
-    return this.find(peer)?.capabilities ?? 0;
+    return this.find(peer)?.capabilities ?? this.assumedCapabilities;
   }
 
   dialect(peer: Peer): Dialect {

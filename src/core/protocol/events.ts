@@ -1,6 +1,7 @@
 // The events that a node emits. Hosts print, count and stream these events. Run digests hash the JSON form of each
 // event, so renaming an event or a field changes the digests.
 
+import { type ClusterHeader } from './cluster.js';
 import type { PrivateMessage, Rumor, SimpleMessage, Status } from './packet.js';
 import type { Peer } from './peer.js';
 
@@ -30,6 +31,7 @@ export const DROP_REASONS = [
   'forged',
   'forked',
   'loop',
+  'wrong-cluster',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
@@ -151,6 +153,8 @@ export type NodeEvent =
       readonly from: Peer;
       readonly bytes: number;
       readonly rumor?: Rumor;
+      /** The datagram's cluster header, if it caused the drop. */
+      readonly header?: ClusterHeader;
     };
 
 export type EventKind = NodeEvent['kind'];

@@ -296,6 +296,9 @@ export const Capability = {
   query: 16,
 } as const;
 
+/** The capabilities that do not depend on a node's strategy or keys. Every member of a cluster has them. */
+export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes;
+
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
 const STRATEGY_ID_MASK = 0x7f_ff00;
 

@@ -91,6 +91,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   W: 'the wire',
   D: 'dialects',
   X: 'extensions',
+  N: 'clusters',
   P: 'peers',
   S: 'simple mode',
   G: 'gossip',

@@ -19,17 +19,20 @@ import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
 const NAME_KEY = 'name';
+const CLUSTER_KEY = 'cluster';
 
 /**
  * Opens a node's storage and restores the state of the previous run. Await `opened` on the result before exposing the
  * incarnation to clients.
  *
- * @throws DISK_FAILED, or INVALID_NAME if the log belongs to another node.
+ * @throws DISK_FAILED, INVALID_NAME if the log belongs to another node, or INVALID_SETTING if it belongs to another
+ *   cluster.
  */
 export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): NodeStorage {
   const { clock, peerOf } = options;
   const restorer = new LogRestorer(peerOf, clock);
   const store = openStore(disk, options, restorer);
+  checkOrStoreCluster(store, options);
   const name = loadOrStoreName(store, options);
   const { dataLossReason } = store;
   if (dataLossReason !== undefined) options.onPossibleDataLoss(dataLossReason);
@@ -79,6 +82,22 @@ function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader
       ? new PeersterError(error.code, `cannot open the log in ${directory}: ${error.message}`, error.metadata)
       : error;
   }
+}
+
+/**
+ * Records the node's cluster in a new log. Closes the log and throws INVALID_SETTING if the log was created in another
+ * cluster or outside one, because the node would otherwise carry its messages and peers over (N7).
+ */
+function checkOrStoreCluster(store: LogStore, { cluster, directory }: NodeStorageOptions): void {
+  const stored = store.metadata.get(CLUSTER_KEY);
+  if (stored === cluster) return;
+  if (stored === undefined && !store.metadata.has(NAME_KEY)) return store.setMetadata(CLUSTER_KEY, cluster);
+  store.close(() => {});
+  const problem =
+    stored === undefined
+      ? `was created without a cluster name and cannot be used in cluster "${cluster}"; start the node without -cluster`
+      : `belongs to cluster "${stored}"${cluster === undefined ? '' : `, not "${cluster}"`}; start the node with -cluster=${stored}`;
+  throw new PeersterError('INVALID_SETTING', `data directory ${directory} ${problem}, or use a different directory`);
 }
 
 /**

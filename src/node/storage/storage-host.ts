@@ -37,6 +37,8 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   /** Name of the node. If undefined, the name stored in the log is used, or `defaultName` if the log is new. */
   readonly name: string | undefined;
   readonly defaultName: string;
+  /** Name of the node's cluster, if any. It must match the cluster in which the log was created. */
+  readonly cluster?: string | undefined;
   /** Number of recent messages to load into memory. Older messages stay on disk. */
   readonly messages: number;
   /** Path of the data directory, used only for display. */

@@ -293,7 +293,7 @@ async function loadSigning(
  *
  * @param peers Receives the peers that the log refers to. The caller must pin them in `book` until the node has been
  *   created.
- * @throws DISK_FAILED or INVALID_NAME.
+ * @throws DISK_FAILED, INVALID_NAME or INVALID_SETTING.
  */
 async function openData(directory: string, options: CheckedOptions, book: AddressBook, peers: Map<string, UdpPeer>) {
   const { memory, configured, report } = options;

@@ -27,6 +27,7 @@ import { PacketCounters } from '../../wire/packet-counters.js';
 import type { DiskWithSyncHook, FileControl, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
 import type { LimitMonitor } from '../limit-monitor.js';
+import { createClusterWarner } from '../logging/cluster-warnings.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
 import type { Volume } from '../storage/blobs/volume.js';
@@ -88,6 +89,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
     this.endpoint = this.makeEndpoint();
+    this.onEvent(
+      new Set(['dropped']),
+      createClusterWarner(parts.cluster, parts.report, () => this.clock.now()),
+    );
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
     if (parts.volume !== undefined) void this.node.files;
     this.oldestRecorded = this.endpoint.node.log.oldest;

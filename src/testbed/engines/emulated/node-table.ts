@@ -1,11 +1,13 @@
 // The node table of an emulated network. Each node has a slot that holds the node's current instance and the
 // simulator's bookkeeping, which outlives restarts. The table finds slots by index and by name.
+
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Packet } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
+import { withClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, encode } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
@@ -17,8 +19,9 @@ import type { StdioNodeDriver } from './stdio-driver.js';
 /** A datagram in the emulator: either packet objects or their encoded bytes. */
 export type Datagram = Packet | Bundle | Uint8Array;
 
-export function encodeDatagram(datagram: Datagram): Uint8Array {
-  return datagram instanceof Uint8Array ? datagram : encode(datagram, 'course');
+/** Returns the bytes that a node in `cluster` puts on the wire. */
+export function encodeDatagram(datagram: Datagram, cluster?: string): Uint8Array {
+  return datagram instanceof Uint8Array ? datagram : withClusterHeader(encode(datagram, 'course'), cluster);
 }
 
 /** A datagram that has been sent but not yet delivered. */

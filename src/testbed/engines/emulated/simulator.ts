@@ -13,10 +13,13 @@
 //
 // - If a node is up, a wake-up is queued at or before its next deadline.
 // - A node that is not up runs no steps. Its inputs are deferred or dropped.
+
 import type { Node } from '../../../core/node.js';
+import { clusterHeaderBytes } from '../../../core/protocol/cluster.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import type { Packet } from '../../../core/protocol/packet.js';
+import { checkClusterHeader, withClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, countRumors, encode, encodedSize } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
 import { BundlingQueue, isDataPacket, receiveDatagram } from '../../../wire/endpoint.js';
@@ -211,6 +214,8 @@ export abstract class Simulator implements Outbox {
   }
 
   private read(bytes: Uint8Array, from: Peer, node: Node): Packet | Bundle | undefined {
+    const rejection = checkClusterHeader(bytes, node.cluster, from);
+    if (rejection !== undefined) return void this.emit(rejection);
     const packet = this.decoded.read(bytes, node.peerDialect(from));
     if (typeof packet !== 'string') return packet;
     this.emit({ kind: 'dropped', reason: packet, from, bytes: bytes.length });
@@ -307,12 +312,13 @@ export abstract class Simulator implements Outbox {
   }
 
   sizeOf(packet: Packet | Bundle): number {
-    return encodedSize(packet);
+    return clusterHeaderBytes(this.options.cluster) + encodedSize(packet);
   }
 
   private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
     if (this.datagramObservers.length === 0) return this.transmit(packet, to, this.sizeOf(packet));
-    const bytes = encode(packet, packet.kind === 'private' ? this.node(this.current).peerDialect(to) : 'course');
+    const dialect = packet.kind === 'private' ? this.node(this.current).peerDialect(to) : 'course';
+    const bytes = withClusterHeader(encode(packet, dialect), this.options.cluster);
     this.transmit(bytes, to, bytes.length);
   };
 
@@ -334,7 +340,7 @@ export abstract class Simulator implements Outbox {
     this.sent.bytes += bytes;
     const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
     const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
-    this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));
+    this.digest?.packet(now, from, to, delay, encodeDatagram(datagram, this.options.cluster));
     if (observers.wantsPackets) {
       const isBytes = datagram instanceof Uint8Array;
       const kind = isBytes ? this.format.kindOf(datagram) : counterLabelOf(datagram);
@@ -351,7 +357,7 @@ export abstract class Simulator implements Outbox {
     }
     if (delay === DROP) return;
     const change = behavior.changeOf(from, to, now);
-    const arriving = change === undefined ? datagram : change(encodeDatagram(datagram));
+    const arriving = change === undefined ? datagram : change(encodeDatagram(datagram, this.options.cluster));
     this.queue.put(roundToMicroseconds(now + delay), {
       to,
       from,

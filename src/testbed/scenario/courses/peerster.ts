@@ -2,8 +2,10 @@
 //
 // This file defines their flags, timers and mandatory requirements, and the functions that classify datagrams without
 // fully decoding them.
+
 import { formatAddress } from '../../../core/protocol/address.js';
 import { simple, status } from '../../../core/protocol/packet.js';
+import { withoutClusterHeader } from '../../../wire/cluster-header.js';
 import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { COUNTER_LABELS, type CounterLabel } from '../../../wire/packet-counters.js';
 import type { Course, DatagramFormat } from './course.js';
@@ -58,7 +60,8 @@ for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeo
 }
 
 /** Returns the packet kind of a datagram without decoding it, or `unknown` if the first tag is not recognized. */
-export function datagramKind(datagram: Uint8Array): CounterLabel | 'unknown' {
+export function datagramKind(bytes: Uint8Array): CounterLabel | 'unknown' {
+  const datagram = withoutClusterHeader(bytes);
   const kind = KIND_BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
   return kind === 'status' && hasStrategyMessage(datagram) ? 'strategy_message' : kind;
 }

@@ -1,0 +1,43 @@
+// Warns about datagrams that a node drops because the sender is in another cluster, or only one side is in a cluster.
+
+import { formatAddress } from '../../core/protocol/address.js';
+import type { ClusterHeader } from '../../core/protocol/cluster.js';
+import type { NodeEvent } from '../../core/protocol/events.js';
+import type { DiagnosticReporter } from './logger.js';
+
+/** Minimum interval between warnings about the same sender, in milliseconds. */
+const CLUSTER_WARNING_INTERVAL_MS = 60_000;
+/** Maximum number of senders to warn about per interval. Anyone can send datagrams from spoofed addresses. */
+const MAX_WARNED_SENDERS = 8;
+
+/** Returns a listener for `dropped` events that logs cluster mismatches without flooding the log. */
+export function createClusterWarner(
+  cluster: string | undefined,
+  report: DiagnosticReporter,
+  now: () => number,
+): (event: NodeEvent) => void {
+  const warnedAt = new Map<string, number>();
+  return (event) => {
+    if (event.kind !== 'dropped' || (event.reason !== 'wrong-cluster' && event.header === undefined)) return;
+    const time = now();
+    for (const [peer, at] of warnedAt) if (time - at >= CLUSTER_WARNING_INTERVAL_MS) warnedAt.delete(peer);
+    const peer = formatAddress(event.from);
+    if (warnedAt.size >= MAX_WARNED_SENDERS || warnedAt.has(peer)) return;
+    warnedAt.set(peer, time);
+    report('warn', `dropping datagrams from ${peer}: ${describeMismatch(cluster, event.header)}`, {
+      peer,
+      reason: event.reason,
+    });
+  };
+}
+
+function describeMismatch(own: string | undefined, header: ClusterHeader | undefined): string {
+  const otherwise = "or remove this node's address from the sender's peers";
+  if (header === undefined)
+    return `this node is in cluster "${own}" but the sender is in no cluster; start the sender with -cluster=${own} (nodes of the EPFL course cannot join a cluster), ${otherwise}`;
+  if (own === undefined)
+    return `the sender is in cluster "${header.cluster}" but this node is in no cluster; start this node with -cluster=${header.cluster}, ${otherwise}`;
+  if (own === header.cluster)
+    return `the sender uses datagram format ${header.format}, which this version does not support; upgrade this node`;
+  return `the sender is in cluster "${header.cluster}" but this node is in cluster "${own}"; give both nodes the same -cluster, ${otherwise}`;
+}

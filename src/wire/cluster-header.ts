@@ -1,0 +1,89 @@
+// The header that precedes every packet in a cluster (N2 to N4 in docs/reference/protocol.md):
+//
+//   0x07 | format (1 byte) | name length (1 byte) | cluster name | payload
+//
+// As a protobuf tag, 0x07 has field number 0 and wire type 7, both of which are invalid. It cannot start a JSON text
+// either. Nodes of the EPFL course (CS-438) therefore fail to decode the datagram, whereas they would skip an unknown
+// field and accept the packet. The name has the same position in every format, so that a node can report a format that
+// it does not support, such as an encrypted payload.
+
+import { CLUSTER_NAME_PATTERN, type ClusterHeader, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
+import type { NodeEvent } from '../core/protocol/events.js';
+import type { Peer } from '../core/protocol/peer.js';
+
+export const CLUSTER_MARKER = 0x07;
+/** The format whose payload is an unencrypted GossipPacket. */
+export const PLAIN_FORMAT = 1;
+const NAME_OFFSET = 3;
+
+/** Returns the header of a datagram, or undefined if the datagram does not start with a well-formed header. */
+export function readClusterHeader(datagram: Uint8Array): ClusterHeader | undefined {
+  const end = headerEnd(datagram);
+  if (end === 0) return undefined;
+  const cluster = String.fromCharCode(...datagram.subarray(NAME_OFFSET, end));
+  return CLUSTER_NAME_PATTERN.test(cluster) ? { cluster, format: datagram[1] as number } : undefined;
+}
+
+/** Returns the offset of the GossipPacket in a datagram, which is 0 unless there is a header in the plain format. */
+export function packetOffset(datagram: Uint8Array): number {
+  return datagram[1] === PLAIN_FORMAT ? headerEnd(datagram) : 0;
+}
+
+/** Returns a view of the GossipPacket in a datagram that may have a cluster header. */
+export function withoutClusterHeader(datagram: Uint8Array): Uint8Array {
+  const offset = packetOffset(datagram);
+  return offset === 0 ? datagram : datagram.subarray(offset);
+}
+
+function headerEnd(datagram: Uint8Array): number {
+  if (datagram[0] !== CLUSTER_MARKER) return 0;
+  const length = datagram[2] ?? 0;
+  const end = NAME_OFFSET + length;
+  return length === 0 || length > MAX_CLUSTER_NAME_BYTES || end > datagram.length ? 0 : end;
+}
+
+/** Size of the buffers that small datagrams share, in bytes. A buffer per datagram would be slow to allocate. */
+const SLAB_BYTES = 16_384;
+let slab = new Uint8Array(0);
+let slabUsed = 0;
+
+function allocate(bytes: number): Uint8Array {
+  if (bytes > SLAB_BYTES / 8) return new Uint8Array(bytes);
+  if (slabUsed + bytes > slab.length) [slab, slabUsed] = [new Uint8Array(SLAB_BYTES), 0];
+  return slab.subarray(slabUsed, (slabUsed += bytes));
+}
+
+/** Returns the datagram that carries an encoded packet in `cluster`. Outside a cluster, this is the packet itself. */
+export function withClusterHeader(packet: Uint8Array, cluster: string | undefined): Uint8Array {
+  if (cluster === undefined) return packet;
+  const datagram = allocate(NAME_OFFSET + cluster.length + packet.length);
+  datagram[0] = CLUSTER_MARKER;
+  datagram[1] = PLAIN_FORMAT;
+  datagram[2] = cluster.length;
+  for (let at = 0; at < cluster.length; at++) datagram[NAME_OFFSET + at] = cluster.charCodeAt(at);
+  datagram.set(packet, NAME_OFFSET + cluster.length);
+  return datagram;
+}
+
+/**
+ * Checks whether a node in `cluster` may decode a datagram. Returns undefined if it may, and otherwise the event that
+ * reports the drop.
+ */
+export function checkClusterHeader(
+  datagram: Uint8Array,
+  cluster: string | undefined,
+  from: Peer,
+): NodeEvent | undefined {
+  const hasMarker = datagram[0] === CLUSTER_MARKER;
+  if (cluster === undefined ? !hasMarker : hasPlainHeader(datagram, cluster)) return undefined;
+  const header = readClusterHeader(datagram);
+  const dropped = { kind: 'dropped', from, bytes: datagram.length } as const;
+  if (header === undefined) return { ...dropped, reason: hasMarker ? 'malformed' : 'wrong-cluster' };
+  return { ...dropped, reason: header.cluster === cluster ? 'unknown-kind' : 'wrong-cluster', header };
+}
+
+function hasPlainHeader(datagram: Uint8Array, cluster: string): boolean {
+  if (packetOffset(datagram) !== NAME_OFFSET + cluster.length) return false;
+  for (let at = 0; at < cluster.length; at++) if (datagram[NAME_OFFSET + at] !== cluster.charCodeAt(at)) return false;
+  return true;
+}
