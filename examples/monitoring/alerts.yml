@@ -70,6 +70,15 @@ groups:
           description: >-
             Receive buffers are overflowing. Raise net.core.rmem_max to 4194304, or give the node more CPU.
 
+      - alert: PeersterReplicationStalled
+        expr: peerster_stalled_origins > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Replication on {{ $labels.instance }} has stalled ({{ $labels.cause }})"
+          description: >-
+            The node stays behind a peer without progress. Run "peerster status" to see the origins and the peers.
+
       - alert: PeersterApiErrors
         expr: sum by (instance, grpc_method) (rate(grpc_server_handled_total{grpc_code=~"INTERNAL|UNKNOWN|DATA_LOSS"}[5m])) > 0
         for: 5m

@@ -16,6 +16,7 @@
 import type { NodeComponents } from './delivery/components.js';
 import type { Delivery } from './delivery/delivery.js';
 import { ReplicaTracker } from './delivery/replica-tracker.js';
+import { type Stall, StallDetector } from './delivery/stall-detector.js';
 import { AntiEntropy } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
 import type { Dissemination } from './dissemination/dissemination.js';
@@ -212,6 +213,11 @@ export class Node {
     return this.parts.timers.deadlineOf(this.antiEntropy);
   }
 
+  /** Returns the origins on which this node stays behind a peer without progress, as of the monotonic time `now`. */
+  listStalls(now = this.parts.now): readonly Stall[] {
+    return this.parts.stalls?.list(now) ?? [];
+  }
+
   /** Sets the node's clock to `now` (monotonic milliseconds) and fires all timers that are due. */
   advanceTo(now: number): this {
     this.parts.now = now;
@@ -230,9 +236,13 @@ export class Node {
     this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
-    if (this.log.durable?.isBacklogFull === true && this.wouldAppend(packet)) return this.drop('busy', from);
+    if (this.log.durable?.isBacklogFull === true && this.wouldAppend(packet)) {
+      if (packet.kind === 'rumor') this.parts.stalls?.onDropped(packet, 'busy');
+      return this.drop('busy', from);
+    }
     if (packet.kind === 'rumor') return this.receiver.receive(packet, from);
     this.checkSignatures();
+    if (packet.kind === 'status' || packet.kind === 'tree') this.parts.stalls?.onReport(packet, from);
     switch (packet.kind) {
       case 'status':
         return this.receiveStatus(packet, from);
@@ -636,6 +646,8 @@ export interface NodeOptions {
   readonly epoch?: string | undefined;
   /** Converts monotonic time to Unix time, in milliseconds. Used only in a cluster. Defaults to virtual time. */
   readonly toWall?: ((at: number) => number) | undefined;
+  /** Whether the node tracks stalled replication for `listStalls`. Default: true. */
+  readonly detectsStalls?: boolean | undefined;
   /** Returns whether a peer's address is this node's own address. */
   readonly isSelf: (peer: Peer) => boolean;
   /** Start time on the host's monotonic clock, in milliseconds. */
@@ -684,6 +696,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
+  readonly stalls: StallDetector | undefined;
   readonly capabilitiesOf: NodeComponents['capabilitiesOf'];
   readonly connections: Connections | undefined;
   private readonly host: Outbox;

@@ -1215,7 +1215,10 @@ type Node struct {
 	// The node's signing state. Unset if the `signatures` setting is disabled.
 	Signing *Signing `protobuf:"bytes,13,opt,name=signing,proto3" json:"signing,omitempty"`
 	// The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course.
-	Cluster       string `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Cluster string `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
+	// is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
+	Stalls        []*ReplicationStall `protobuf:"bytes,21,rep,name=stalls,proto3" json:"stalls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1348,6 +1351,123 @@ func (x *Node) GetCluster() string {
 	return ""
 }
 
+func (x *Node) GetStalls() []*ReplicationStall {
+	if x != nil {
+		return x.Stalls
+	}
+	return nil
+}
+
+// An origin from which a node has accepted nothing for at least 20 seconds, although a peer has more of its rumors.
+type ReplicationStall struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node that published the rumors.
+	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	// The epoch in which the rumors were published. Empty outside a cluster.
+	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The gossip address (`ip:port`) of the peer that is furthest ahead.
+	Peer string `protobuf:"bytes,3,opt,name=peer,proto3" json:"peer,omitempty"`
+	// The highest ID that this node has reached. The node is waiting for the next ID.
+	LastId uint32 `protobuf:"varint,4,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
+	// The highest ID that the peer has reached.
+	PeerLastId uint32 `protobuf:"varint,5,opt,name=peer_last_id,json=peerLastId,proto3" json:"peer_last_id,omitempty"`
+	// The time for which the node has been behind without progress.
+	Duration *durationpb.Duration `protobuf:"bytes,6,opt,name=duration,proto3" json:"duration,omitempty"`
+	// The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
+	// versions may add causes.
+	Cause string `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
+	// A human-readable explanation of the cause.
+	Description   string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplicationStall) Reset() {
+	*x = ReplicationStall{}
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplicationStall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplicationStall) ProtoMessage() {}
+
+func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplicationStall.ProtoReflect.Descriptor instead.
+func (*ReplicationStall) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ReplicationStall) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *ReplicationStall) GetEpoch() string {
+	if x != nil {
+		return x.Epoch
+	}
+	return ""
+}
+
+func (x *ReplicationStall) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+func (x *ReplicationStall) GetLastId() uint32 {
+	if x != nil {
+		return x.LastId
+	}
+	return 0
+}
+
+func (x *ReplicationStall) GetPeerLastId() uint32 {
+	if x != nil {
+		return x.PeerLastId
+	}
+	return 0
+}
+
+func (x *ReplicationStall) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *ReplicationStall) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *ReplicationStall) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
 // The state of a node that signs and verifies rumors.
 type Signing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1362,7 +1482,7 @@ type Signing struct {
 
 func (x *Signing) Reset() {
 	*x = Signing{}
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1374,7 +1494,7 @@ func (x *Signing) String() string {
 func (*Signing) ProtoMessage() {}
 
 func (x *Signing) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1387,7 +1507,7 @@ func (x *Signing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signing.ProtoReflect.Descriptor instead.
 func (*Signing) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Signing) GetPublicKey() string {
@@ -1418,7 +1538,7 @@ type NodeStorage struct {
 
 func (x *NodeStorage) Reset() {
 	*x = NodeStorage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1550,7 @@ func (x *NodeStorage) String() string {
 func (*NodeStorage) ProtoMessage() {}
 
 func (x *NodeStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1563,7 @@ func (x *NodeStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStorage.ProtoReflect.Descriptor instead.
 func (*NodeStorage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NodeStorage) GetDataDirectory() string {
@@ -1483,7 +1603,7 @@ type SendMessageRequest struct {
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1615,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1628,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SendMessageRequest) GetText() string {
@@ -1561,7 +1681,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1573,7 +1693,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1706,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SendMessageResponse) GetOrigin() string {
@@ -1630,7 +1750,7 @@ type BatchSendMessagesRequest struct {
 
 func (x *BatchSendMessagesRequest) Reset() {
 	*x = BatchSendMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1762,7 @@ func (x *BatchSendMessagesRequest) String() string {
 func (*BatchSendMessagesRequest) ProtoMessage() {}
 
 func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1775,7 @@ func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchSendMessagesRequest) GetTexts() []string {
@@ -1703,7 +1823,7 @@ type BatchSendMessagesResponse struct {
 
 func (x *BatchSendMessagesResponse) Reset() {
 	*x = BatchSendMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +1835,7 @@ func (x *BatchSendMessagesResponse) String() string {
 func (*BatchSendMessagesResponse) ProtoMessage() {}
 
 func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +1848,7 @@ func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchSendMessagesResponse) GetOrigin() string {
@@ -1776,7 +1896,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +1908,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +1921,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MessageFilter) GetOrigin() string {
@@ -1848,7 +1968,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1860,7 +1980,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1873,7 +1993,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListMessagesRequest) GetPageSize() int32 {
@@ -1931,7 +2051,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2063,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2076,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
@@ -2010,7 +2130,7 @@ type WatchRumorsRequest struct {
 
 func (x *WatchRumorsRequest) Reset() {
 	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2022,7 +2142,7 @@ func (x *WatchRumorsRequest) String() string {
 func (*WatchRumorsRequest) ProtoMessage() {}
 
 func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2035,7 +2155,7 @@ func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
 func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRumorsRequest) GetResumeToken() string {
@@ -2092,7 +2212,7 @@ type WatchRumorsResponse struct {
 
 func (x *WatchRumorsResponse) Reset() {
 	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2224,7 @@ func (x *WatchRumorsResponse) String() string {
 func (*WatchRumorsResponse) ProtoMessage() {}
 
 func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2237,7 @@ func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
 func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
@@ -2202,7 +2322,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +2334,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +2347,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Subscribed) GetLogReset() bool {
@@ -2256,7 +2376,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2388,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2401,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -2300,7 +2420,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2312,7 +2432,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2325,7 +2445,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 // Request message for NodeService.AddPeer.
@@ -2339,7 +2459,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2471,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2484,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -2385,7 +2505,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2517,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2530,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -2431,7 +2551,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2563,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2576,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -2475,7 +2595,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2607,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2620,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 // Request message for NodeService.ListPeers.
@@ -2517,7 +2637,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2649,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2662,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -2572,7 +2692,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2584,7 +2704,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2597,7 +2717,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -2636,7 +2756,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2648,7 +2768,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2661,7 +2781,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Peer) GetAddress() string {
@@ -2725,7 +2845,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2857,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2870,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -2791,7 +2911,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +2923,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +2936,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -2890,7 +3010,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2902,7 +3022,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2915,7 +3035,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -2944,7 +3064,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2956,7 +3076,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2969,7 +3089,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -3021,7 +3141,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3153,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3166,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -3074,7 +3194,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3206,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3219,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -3118,7 +3238,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3130,7 +3250,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3143,7 +3263,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -3160,7 +3280,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3172,7 +3292,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3185,7 +3305,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -3215,7 +3335,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3227,7 +3347,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3240,7 +3360,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -3266,7 +3386,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3398,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3411,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -3303,7 +3423,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3315,7 +3435,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3328,7 +3448,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 // An entry in a node's routing table.
@@ -3347,7 +3467,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3359,7 +3479,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3372,7 +3492,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Route) GetDestination() string {
@@ -3414,7 +3534,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3426,7 +3546,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3439,7 +3559,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -3514,7 +3634,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +3646,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3659,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -3569,7 +3689,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3581,7 +3701,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3594,7 +3714,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *NodeFile) GetName() string {
@@ -3646,7 +3766,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3778,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3791,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -3701,7 +3821,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3713,7 +3833,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3726,7 +3846,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -3759,7 +3879,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3771,7 +3891,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3784,7 +3904,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -3825,7 +3945,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3837,7 +3957,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3850,7 +3970,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -3923,7 +4043,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4055,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3948,7 +4068,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -3977,7 +4097,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4109,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4122,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -4055,7 +4175,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4067,7 +4187,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4080,7 +4200,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -4115,7 +4235,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4247,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4260,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -4161,7 +4281,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4293,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4306,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -4207,7 +4327,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4339,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4352,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -4251,7 +4371,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4263,7 +4383,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4276,7 +4396,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -4288,7 +4408,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4300,7 +4420,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4313,7 +4433,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -4327,7 +4447,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4339,7 +4459,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4352,7 +4472,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4376,7 +4496,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4388,7 +4508,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4401,7 +4521,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -4429,7 +4549,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4561,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4574,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4475,7 +4595,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4487,7 +4607,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4500,7 +4620,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -4527,7 +4647,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4539,7 +4659,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4552,7 +4672,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -4664,7 +4784,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +4796,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +4809,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -4841,7 +4961,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +4973,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +4986,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 // Response message for NodeService.Shutdown.
@@ -4878,7 +4998,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4890,7 +5010,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4903,7 +5023,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -4959,7 +5079,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\"\x10\n" +
 	"\x0eGetNodeRequest\"8\n" +
 	"\x0fGetNodeResponse\x12%\n" +
-	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\x9e\x04\n" +
+	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xd5\x04\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -4977,7 +5097,18 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\roldest_offset\x18\v \x01(\x04R\foldestOffset\x122\n" +
 	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12.\n" +
 	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\x12\x18\n" +
-	"\acluster\x18\x14 \x01(\tR\acluster\"O\n" +
+	"\acluster\x18\x14 \x01(\tR\acluster\x125\n" +
+	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\"\xfe\x01\n" +
+	"\x10ReplicationStall\x12\x16\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x12\n" +
+	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x17\n" +
+	"\alast_id\x18\x04 \x01(\rR\x06lastId\x12 \n" +
+	"\fpeer_last_id\x18\x05 \x01(\rR\n" +
+	"peerLastId\x125\n" +
+	"\bduration\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x14\n" +
+	"\x05cause\x18\a \x01(\tR\x05cause\x12 \n" +
+	"\vdescription\x18\b \x01(\tR\vdescription\"O\n" +
 	"\aSigning\x12\x1d\n" +
 	"\n" +
 	"public_key\x18\x01 \x01(\tR\tpublicKey\x12%\n" +
@@ -5294,7 +5425,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
@@ -5313,167 +5444,170 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*GetNodeRequest)(nil),            // 14: peerster.v1.GetNodeRequest
 	(*GetNodeResponse)(nil),           // 15: peerster.v1.GetNodeResponse
 	(*Node)(nil),                      // 16: peerster.v1.Node
-	(*Signing)(nil),                   // 17: peerster.v1.Signing
-	(*NodeStorage)(nil),               // 18: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),        // 19: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),       // 20: peerster.v1.SendMessageResponse
-	(*BatchSendMessagesRequest)(nil),  // 21: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil), // 22: peerster.v1.BatchSendMessagesResponse
-	(*MessageFilter)(nil),             // 23: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),       // 24: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 25: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),        // 26: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),       // 27: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),                // 28: peerster.v1.Subscribed
-	(*MessageBatch)(nil),              // 29: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),             // 30: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 31: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 32: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 33: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 34: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 35: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 36: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 37: peerster.v1.Peer
-	(*SearchFilesRequest)(nil),        // 38: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 39: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 40: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 41: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 42: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 43: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 44: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 45: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 46: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 47: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 48: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 49: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 50: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 51: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 52: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 53: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 54: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 55: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 56: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 57: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 58: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 59: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 60: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 61: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 62: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 63: peerster.v1.CancelDownloadResponse
-	(*GetVersionVectorRequest)(nil),   // 64: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 65: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 66: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 67: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 68: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 69: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 70: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 71: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 72: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),     // 73: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 74: google.protobuf.Duration
+	(*ReplicationStall)(nil),          // 17: peerster.v1.ReplicationStall
+	(*Signing)(nil),                   // 18: peerster.v1.Signing
+	(*NodeStorage)(nil),               // 19: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),        // 20: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),       // 21: peerster.v1.SendMessageResponse
+	(*BatchSendMessagesRequest)(nil),  // 22: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil), // 23: peerster.v1.BatchSendMessagesResponse
+	(*MessageFilter)(nil),             // 24: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),       // 25: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 26: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),        // 27: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),       // 28: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),                // 29: peerster.v1.Subscribed
+	(*MessageBatch)(nil),              // 30: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),             // 31: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 32: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 33: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 34: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 35: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 36: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 37: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 38: peerster.v1.Peer
+	(*SearchFilesRequest)(nil),        // 39: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 40: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 41: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 42: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 43: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 44: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 45: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 46: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 47: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 48: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 49: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 50: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 51: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 52: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 53: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 54: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 55: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 56: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 57: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 58: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 59: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 60: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 61: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 62: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 63: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 64: peerster.v1.CancelDownloadResponse
+	(*GetVersionVectorRequest)(nil),   // 65: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 66: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 67: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 68: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 69: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 70: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 71: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 72: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 73: peerster.v1.ShutdownResponse
+	(*timestamppb.Timestamp)(nil),     // 74: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 75: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,  // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,  // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	7,  // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	73, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	74, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	10, // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	11, // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	16, // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	13, // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	73, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	74, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	12, // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	18, // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	17, // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
-	2,  // 12: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	74, // 13: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	74, // 14: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 15: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	23, // 16: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	74, // 17: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	8,  // 18: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	23, // 19: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	74, // 20: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	28, // 21: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	29, // 22: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	30, // 23: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	8,  // 24: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	37, // 25: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	37, // 26: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	73, // 27: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,  // 28: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,  // 29: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	40, // 30: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	41, // 31: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	42, // 32: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	5,  // 33: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	49, // 34: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	52, // 35: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	52, // 36: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	57, // 37: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	58, // 38: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	52, // 39: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	59, // 40: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	9,  // 41: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	9,  // 42: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	74, // 43: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	9,  // 44: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	6,  // 45: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	28, // 46: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	70, // 47: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	6,  // 48: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	73, // 49: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	7,  // 50: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	9,  // 51: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	41, // 52: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	5,  // 53: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	14, // 54: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	19, // 55: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	21, // 56: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	24, // 57: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	26, // 58: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	31, // 59: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	33, // 60: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	35, // 61: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	38, // 62: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	43, // 63: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	45, // 64: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	47, // 65: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	50, // 66: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	53, // 67: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	55, // 68: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	60, // 69: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	62, // 70: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	64, // 71: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	66, // 72: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	68, // 73: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	71, // 74: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	15, // 75: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	20, // 76: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	22, // 77: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	25, // 78: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	27, // 79: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	32, // 80: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	34, // 81: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	36, // 82: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	39, // 83: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	44, // 84: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	46, // 85: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	48, // 86: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	51, // 87: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	54, // 88: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	56, // 89: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	61, // 90: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	63, // 91: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	65, // 92: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	67, // 93: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	69, // 94: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	72, // 95: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	75, // [75:96] is the sub-list for method output_type
-	54, // [54:75] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	19, // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	18, // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
+	17, // 12: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
+	75, // 13: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	2,  // 14: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	75, // 15: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	75, // 16: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 17: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	24, // 18: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	75, // 19: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	8,  // 20: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	24, // 21: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	75, // 22: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	29, // 23: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	30, // 24: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	31, // 25: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	8,  // 26: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	38, // 27: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	38, // 28: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	74, // 29: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,  // 30: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,  // 31: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	41, // 32: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	42, // 33: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	43, // 34: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	5,  // 35: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	50, // 36: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	53, // 37: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	53, // 38: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	58, // 39: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	59, // 40: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	53, // 41: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	60, // 42: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	9,  // 43: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	9,  // 44: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	75, // 45: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	9,  // 46: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	6,  // 47: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	29, // 48: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	71, // 49: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	6,  // 50: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	74, // 51: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	7,  // 52: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	9,  // 53: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	42, // 54: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	5,  // 55: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	14, // 56: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	20, // 57: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	22, // 58: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	25, // 59: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	27, // 60: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	32, // 61: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	34, // 62: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	36, // 63: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	39, // 64: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	44, // 65: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	46, // 66: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	48, // 67: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	51, // 68: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	54, // 69: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	56, // 70: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	61, // 71: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	63, // 72: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	65, // 73: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	67, // 74: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	69, // 75: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	72, // 76: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	15, // 77: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	21, // 78: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	23, // 79: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	26, // 80: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	28, // 81: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	33, // 82: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	35, // 83: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	37, // 84: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	40, // 85: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	45, // 86: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	47, // 87: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	49, // 88: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	52, // 89: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	55, // 90: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	57, // 91: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	62, // 92: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	64, // 93: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	66, // 94: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	68, // 95: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	70, // 96: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	73, // 97: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	77, // [77:98] is the sub-list for method output_type
+	56, // [56:77] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -5484,27 +5618,27 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[20].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[32].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[33].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[43].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[44].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[49].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[50].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[62].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[63].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
@@ -5515,7 +5649,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   66,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,7 +1,10 @@
 // Builds the responses of GetNode and GetVersionVector.
 
-import { toTimestamp } from '../../../clients/typescript/src/durations.js';
+import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
+import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { toHex } from '../../core/hashing/hash.js';
+import { formatAddress } from '../../core/protocol/address.js';
+import { splitOrigin } from '../../core/protocol/epoch.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
 import {
@@ -10,6 +13,7 @@ import {
   type Node,
   type NodeStorage,
   type PacketCount,
+  type ReplicationStall,
   type Setting,
   SyncMode,
 } from '../../gen/peerster/v1/node.js';
@@ -34,7 +38,23 @@ export function describeNode(control: NodeControl, version: string): Node {
     oldestOffset: BigInt(log.oldest + 1),
     signing: signing && { publicKey: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
     storage: describeStorage(control.storage),
+    stalls: describeStalls(control),
   };
+}
+
+function describeStalls(control: NodeControl): ReplicationStall[] {
+  const now = control.clock.now();
+  return control
+    .query((node) => node.listStalls(now))
+    .map(({ origin, peer, nextId, peerNextId, since, cause }) => ({
+      ...splitOrigin(origin),
+      peer: formatAddress(peer),
+      lastId: nextId - 1,
+      peerLastId: peerNextId - 1,
+      duration: toDuration(Math.round(now - since)),
+      cause,
+      description: STALL_CAUSES[cause],
+    }));
 }
 
 function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {

@@ -1,10 +1,12 @@
 // `peerster status`: a summary of one node's configuration, state and traffic.
+
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString } from '../../api/messages/enums.js';
 import { decodePosition } from '../../api/messages/resume-token.js';
-import { formatBytes, formatNumber } from '../../core/format.js';
+import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { REACHABILITIES, type Reachability } from '../../core/peers/reachability.js';
+import { formatOrigin, joinOrigin } from '../../core/protocol/epoch.js';
 import { escapeName } from '../../core/protocol/names.js';
 import {
   GetVersionVectorResponse,
@@ -91,6 +93,7 @@ function formatJson({ info, versionVector, ...counts }: NodeStatus): string {
 function formatText(status: NodeStatus): string {
   const sections = [
     formatSummary(status),
+    formatStalls(status.info),
     formatVersionVector(status.versionVector),
     formatTraffic(status.info),
     formatDrops(status.info),
@@ -117,6 +120,10 @@ function formatSummary(status: NodeStatus): string {
     ],
     ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
     ['Peers', formatPeers(status)],
+    [
+      'Replication',
+      info.stalls.length === 0 ? 'no stalls' : `stalled for ${formatCount(info.stalls.length, 'origin')}`,
+    ],
     ['Routes', formatNumber(routeCount)],
     ['Messages', formatNumber(messageCount)],
   ];
@@ -135,6 +142,26 @@ function formatVersionVector(entries: readonly VersionVectorEntry[]): string {
   const omitted = entries.length - rows.length;
   const note = omitted > 0 ? `... and ${formatNumber(omitted)} more; use --json to list all origins\n` : '';
   return formatSection(['ORIGIN', 'LAST ID'], rows) + note;
+}
+
+/** Formats the stalled origins as a table, followed by an explanation of each cause. */
+function formatStalls({ stalls }: NodeInfo): string {
+  const shown = stalls.slice(0, MAX_SHOWN_ORIGINS);
+  const rows = shown.map(({ origin, epoch, peer, lastId, peerLastId, duration, cause }) => [
+    formatOrigin(joinOrigin(origin, epoch)),
+    peer,
+    String(lastId),
+    String(peerLastId),
+    formatMinutes(Number(duration?.seconds ?? 0)),
+    cause,
+  ]);
+  const notes = new Set(shown.map(({ cause, description }) => `${cause}: ${description}\n`));
+  const omitted = stalls.length - shown.length;
+  return [
+    formatSection(['STALLED ORIGIN', 'PEER', 'LAST ID', 'PEER LAST ID', 'FOR', 'LIKELY CAUSE'], rows),
+    omitted > 0 ? `... and ${formatNumber(omitted)} more; use --json to list all stalls\n` : '',
+    ...notes,
+  ].join('');
 }
 
 function formatTraffic({ counters }: NodeInfo): string {

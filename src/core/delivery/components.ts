@@ -3,6 +3,7 @@ import type { Connections, Context, Peer } from '../protocol/context.js';
 import type { Settings } from '../protocol/settings.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
 import type { LocalVersionVector } from '../rumors/version-vector.js';
+import { type StallDetector } from './stall-detector.js';
 
 /** The components of a node that dissemination strategies and other services depend on. */
 export interface NodeComponents {
@@ -15,6 +16,8 @@ export interface NodeComponents {
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
+  /** Undefined if the host does not report stalled replication. */
+  readonly stalls: StallDetector | undefined;
   /**
    * Looks up the capabilities of a peer before the peer has announced them. Undefined if the host cannot provide them.
    */

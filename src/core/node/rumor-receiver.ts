@@ -58,6 +58,7 @@ export class RumorReceiver {
   refuse(rumor: Rumor, from: Peer, reason: DropReason): void {
     const { outbox } = this.parts.context;
     this.node.strategy.onKnown(rumor, from);
+    this.parts.stalls?.onDropped(rumor, reason);
     outbox.emit({ kind: 'dropped', reason, from, bytes: 0, rumor });
     if (rumor.origin === this.parts.context.origin) this.rejectOwn(rumor, from, reason);
     if (reason === 'forked' && this.signer?.chains.markForked(rumor.origin) === true && outbox.wants('forked'))
@@ -94,8 +95,9 @@ export class RumorReceiver {
     this.node.strategy.onKnown(rumor, from);
     if (reception === 'collision') this.checkOwnName(rumor, from, true);
     if (reception === 'recovered') return this.node.strategy.delivery.offerToAll(rumor, from);
-    if (reception !== 'known' && reception !== 'buffered' && reception !== 'announced')
-      outbox.emit({ kind: 'dropped', reason: reception, from, bytes: 0 });
+    if (reception === 'known' || reception === 'buffered' || reception === 'announced') return;
+    this.parts.stalls?.onDropped(rumor, reception);
+    outbox.emit({ kind: 'dropped', reason: reception, from, bytes: 0 });
   }
 
   /**

@@ -118,7 +118,7 @@ export class Peers extends PeerTable {
     return silence > MIN_STATUS_GAP_MS || (scope.kind !== 'range' && fingerprints === undefined);
   }
 
-  private reachability(neighbor: Neighbor | undefined, now: number): Reachability {
+  reachability(neighbor: Neighbor | undefined, now: number): Reachability {
     return neighbor === undefined ? 'unknown' : estimateReachability(neighbor, now, this.count, this.settings);
   }
 

@@ -1,6 +1,7 @@
 // The Prometheus metrics of a node and its process.
 
 import { collectDefaultMetrics } from 'prom-client';
+import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { REACHABILITIES } from '../../core/peers/reachability.js';
 import { DROP_REASONS, GAP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
@@ -20,6 +21,7 @@ export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): v
   addTraffic(metrics, control);
   addMessages(metrics, control);
   addPeerMetrics(metrics, control);
+  addStalls(metrics, control);
   addLog(metrics, control);
   addLimitMetrics(metrics, control.limits);
 }
@@ -177,6 +179,23 @@ function countPeers(control: NodeControl): readonly Sample[] {
       value: ofKind.filter(({ reachability }) => reachability === state).length,
     }));
   });
+}
+
+function addStalls(metrics: MetricRegistry, control: NodeControl): void {
+  metrics.gauge(
+    {
+      name: 'peerster_stalled_origins',
+      help: 'Number of origins on which the node stays behind a peer without progress, by likely cause.',
+      labelNames: ['cause'],
+    },
+    () => {
+      const stalls = control.query((node) => node.listStalls(control.clock.now()));
+      return Object.keys(STALL_CAUSES).map((cause) => ({
+        labels: { cause },
+        value: stalls.filter((stall) => stall.cause === cause).length,
+      }));
+    },
+  );
 }
 
 function addLog(metrics: MetricRegistry, control: NodeControl): void {

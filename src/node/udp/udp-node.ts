@@ -29,6 +29,7 @@ import { NodeControlBase } from '../control/node-control-base.js';
 import type { LimitMonitor } from '../limit-monitor.js';
 import { createClusterWarner } from '../logging/cluster-warnings.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
+import { StallLogger } from '../logging/stall-logger.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
 import type { Volume } from '../storage/blobs/volume.js';
 import type { NodeStorage } from '../storage/node-storage.js';
@@ -65,6 +66,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   );
   private readonly configuredPeers: ConfiguredPeers;
   private readonly fileStore: FileStore;
+  private readonly stallLogger: StallLogger;
   private readonly dropsAtStart = receiveBufferErrorCount();
   private socket: UdpSocket;
   private path: DatagramTransport;
@@ -89,6 +91,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
     this.endpoint = this.makeEndpoint();
+    this.stallLogger = new StallLogger((now) => this.node.listStalls(now), parts.report);
     this.onEvent(
       new Set(['dropped']),
       createClusterWarner(parts.cluster, parts.report, () => this.clock.now()),
@@ -234,6 +237,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.storage?.flush();
     this.notifyListeners();
     this.recordEvictions();
+    this.stallLogger.check(this.clock.now());
     if (!this.hasReportedWithheld) this.reportWithheld();
   }
 

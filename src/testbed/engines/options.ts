@@ -84,8 +84,8 @@ export interface EngineOptions {
    */
   readonly uiPort?: number | undefined;
   /**
-   * Whether emulated nodes count their packets from the start, in case an API client asks for the counters. The default
-   * is true.
+   * Whether emulated nodes count their packets and track stalled replication from the start, in case an API client asks
+   * for them. The default is true.
    */
   readonly shouldCountPackets?: boolean | undefined;
   /**

@@ -91,6 +91,7 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     ...getNodeIdentity(control),
     version: '',
     cluster: '',
+    stalls: [],
     strategy: record.simple ? 'simple' : 'mongering',
     settings: [],
     startTime: toTimestamp(startTime),

@@ -235,6 +235,31 @@ class Signing:
 
 
 @dataclass(frozen=True)
+class ReplicationStall:
+    """An origin on which a node stays behind a peer without progress.
+
+    Attributes:
+        origin: Name of the node that published the rumors.
+        epoch: Epoch in which the rumors were published. Empty outside a cluster.
+        peer: Gossip address of the peer that is furthest ahead.
+        last_id: Highest ID that the node has reached.
+        peer_last_id: Highest ID that the peer has reached.
+        duration: Seconds for which the node has been behind without progress.
+        cause: Likely cause, for example ``"not-received"``. See docs/guides/monitoring.md.
+        description: Human-readable explanation of the cause.
+    """
+
+    origin: str
+    epoch: str
+    peer: str
+    last_id: int
+    peer_last_id: int
+    duration: float
+    cause: str
+    description: str
+
+
+@dataclass(frozen=True)
 class NodeInfo:
     """A node's identity, settings and counters.
 
@@ -253,6 +278,7 @@ class NodeInfo:
         oldest_offset: Offset of the oldest message that the log retains.
         storage: Persistent storage. None if the log is only in memory.
         signing: Signing state. None if the node does not sign messages.
+        stalls: Origins on which the node stays behind a peer without progress.
     """
 
     name: str
@@ -269,6 +295,7 @@ class NodeInfo:
     oldest_offset: int
     storage: Storage | None
     signing: Signing | None
+    stalls: list[ReplicationStall]
 
 
 @dataclass(frozen=True)

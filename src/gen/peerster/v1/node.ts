@@ -743,6 +743,36 @@ export interface Node {
     | undefined;
   /** The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course. */
   cluster: string;
+  /**
+   * The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
+   * is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
+   */
+  stalls: ReplicationStall[];
+}
+
+/** An origin from which a node has accepted nothing for at least 20 seconds, although a peer has more of its rumors. */
+export interface ReplicationStall {
+  /** The name of the node that published the rumors. */
+  origin: string;
+  /** The epoch in which the rumors were published. Empty outside a cluster. */
+  epoch: string;
+  /** The gossip address (`ip:port`) of the peer that is furthest ahead. */
+  peer: string;
+  /** The highest ID that this node has reached. The node is waiting for the next ID. */
+  lastId: number;
+  /** The highest ID that the peer has reached. */
+  peerLastId: number;
+  /** The time for which the node has been behind without progress. */
+  duration:
+    | Duration
+    | undefined;
+  /**
+   * The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
+   * versions may add causes.
+   */
+  cause: string;
+  /** A human-readable explanation of the cause. */
+  description: string;
 }
 
 /** The state of a node that signs and verifies rumors. */
@@ -2521,6 +2551,7 @@ function createBaseNode(): Node {
     storage: undefined,
     signing: undefined,
     cluster: "",
+    stalls: [],
   };
 }
 
@@ -2570,6 +2601,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.cluster !== "") {
       writer.uint32(162).string(message.cluster);
+    }
+    for (const v of message.stalls) {
+      ReplicationStall.encode(v!, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -2699,6 +2733,14 @@ export const Node: MessageFns<Node> = {
             message.cluster = reader.string();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.stalls.push(ReplicationStall.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2747,6 +2789,9 @@ export const Node: MessageFns<Node> = {
       storage: isSet(object.storage) ? NodeStorage.fromJSON(object.storage) : undefined,
       signing: isSet(object.signing) ? Signing.fromJSON(object.signing) : undefined,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      stalls: globalThis.Array.isArray(object?.stalls)
+        ? object.stalls.map((e: any) => ReplicationStall.fromJSON(e))
+        : [],
     };
   },
 
@@ -2794,6 +2839,9 @@ export const Node: MessageFns<Node> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.stalls?.length) {
+      obj.stalls = message.stalls.map((e) => ReplicationStall.toJSON(e));
+    }
     return obj;
   },
 
@@ -2826,6 +2874,198 @@ export const Node: MessageFns<Node> = {
       ? Signing.fromPartial(object.signing)
       : undefined;
     message.cluster = object.cluster ?? "";
+    message.stalls = object.stalls?.map((e) => ReplicationStall.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseReplicationStall(): ReplicationStall {
+  return { origin: "", epoch: "", peer: "", lastId: 0, peerLastId: 0, duration: undefined, cause: "", description: "" };
+}
+
+export const ReplicationStall: MessageFns<ReplicationStall> = {
+  encode(message: ReplicationStall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== "") {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.epoch !== "") {
+      writer.uint32(18).string(message.epoch);
+    }
+    if (message.peer !== "") {
+      writer.uint32(26).string(message.peer);
+    }
+    if (message.lastId !== 0) {
+      writer.uint32(32).uint32(message.lastId);
+    }
+    if (message.peerLastId !== 0) {
+      writer.uint32(40).uint32(message.peerLastId);
+    }
+    if (message.duration !== undefined) {
+      Duration.encode(message.duration, writer.uint32(50).fork()).join();
+    }
+    if (message.cause !== "") {
+      writer.uint32(58).string(message.cause);
+    }
+    if (message.description !== "") {
+      writer.uint32(66).string(message.description);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicationStall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicationStall();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.peer = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lastId = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.peerLastId = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.duration = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.description = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ReplicationStall {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : "",
+      peer: isSet(object.peer) ? globalThis.String(object.peer) : "",
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : 0,
+      peerLastId: isSet(object.peerLastId)
+        ? globalThis.Number(object.peerLastId)
+        : isSet(object.peer_last_id)
+        ? globalThis.Number(object.peer_last_id)
+        : 0,
+      duration: isSet(object.duration) ? Duration.fromJSON(object.duration) : undefined,
+      cause: isSet(object.cause) ? globalThis.String(object.cause) : "",
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
+    };
+  },
+
+  toJSON(message: ReplicationStall): unknown {
+    const obj: any = {};
+    if (message.origin !== "") {
+      obj.origin = message.origin;
+    }
+    if (message.epoch !== "") {
+      obj.epoch = message.epoch;
+    }
+    if (message.peer !== "") {
+      obj.peer = message.peer;
+    }
+    if (message.lastId !== 0) {
+      obj.lastId = Math.round(message.lastId);
+    }
+    if (message.peerLastId !== 0) {
+      obj.peerLastId = Math.round(message.peerLastId);
+    }
+    if (message.duration !== undefined) {
+      obj.duration = Duration.toJSON(message.duration);
+    }
+    if (message.cause !== "") {
+      obj.cause = message.cause;
+    }
+    if (message.description !== "") {
+      obj.description = message.description;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ReplicationStall>): ReplicationStall {
+    return ReplicationStall.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReplicationStall>): ReplicationStall {
+    const message = createBaseReplicationStall();
+    message.origin = object.origin ?? "";
+    message.epoch = object.epoch ?? "";
+    message.peer = object.peer ?? "";
+    message.lastId = object.lastId ?? 0;
+    message.peerLastId = object.peerLastId ?? 0;
+    message.duration = (object.duration !== undefined && object.duration !== null)
+      ? Duration.fromPartial(object.duration)
+      : undefined;
+    message.cause = object.cause ?? "";
+    message.description = object.description ?? "";
     return message;
   },
 };

@@ -197,12 +197,15 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const { name } = scenarioNode;
     const strategy = resolveNodeStrategy(scenarioNode, this.options);
     const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name, settings) : undefined;
+    const isMonitored =
+      this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS;
     const options: NodeOptions = {
       name,
       settings,
       strategy,
       storage,
       cluster: this.options.cluster,
+      detectsStalls: isMonitored,
       simple: strategy.isSimple === true,
       address: `virtual:${index}`,
       now: this.now,
@@ -216,8 +219,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       connections: strategy.isEager === true ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
-    if (this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS)
-      node.counters ??= new PacketCounters();
+    if (isMonitored) node.counters ??= new PacketCounters();
     this.invariants?.allowHops(settings.hopLimit);
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);

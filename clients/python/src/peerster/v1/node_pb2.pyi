@@ -663,6 +663,7 @@ class Node(google.protobuf.message.Message):
     STORAGE_FIELD_NUMBER: builtins.int
     SIGNING_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
+    STALLS_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
     incarnation: builtins.str
@@ -709,6 +710,12 @@ class Node(google.protobuf.message.Message):
     def signing(self) -> global___Signing:
         """The node's signing state. Unset if the `signatures` setting is disabled."""
 
+    @property
+    def stalls(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___ReplicationStall]:
+        """The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
+        is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
+        """
+
     def __init__(
         self,
         *,
@@ -726,11 +733,63 @@ class Node(google.protobuf.message.Message):
         storage: global___NodeStorage | None = ...,
         signing: global___Signing | None = ...,
         cluster: builtins.str = ...,
+        stalls: collections.abc.Iterable[global___ReplicationStall] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["counters", b"counters", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
+
+@typing.final
+class ReplicationStall(google.protobuf.message.Message):
+    """An origin from which a node has accepted nothing for at least 20 seconds, although a peer has more of its rumors."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ORIGIN_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
+    PEER_FIELD_NUMBER: builtins.int
+    LAST_ID_FIELD_NUMBER: builtins.int
+    PEER_LAST_ID_FIELD_NUMBER: builtins.int
+    DURATION_FIELD_NUMBER: builtins.int
+    CAUSE_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
+    origin: builtins.str
+    """The name of the node that published the rumors."""
+    epoch: builtins.str
+    """The epoch in which the rumors were published. Empty outside a cluster."""
+    peer: builtins.str
+    """The gossip address (`ip:port`) of the peer that is furthest ahead."""
+    last_id: builtins.int
+    """The highest ID that this node has reached. The node is waiting for the next ID."""
+    peer_last_id: builtins.int
+    """The highest ID that the peer has reached."""
+    cause: builtins.str
+    """The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
+    versions may add causes.
+    """
+    description: builtins.str
+    """A human-readable explanation of the cause."""
+    @property
+    def duration(self) -> google.protobuf.duration_pb2.Duration:
+        """The time for which the node has been behind without progress."""
+
+    def __init__(
+        self,
+        *,
+        origin: builtins.str = ...,
+        epoch: builtins.str = ...,
+        peer: builtins.str = ...,
+        last_id: builtins.int = ...,
+        peer_last_id: builtins.int = ...,
+        duration: google.protobuf.duration_pb2.Duration | None = ...,
+        cause: builtins.str = ...,
+        description: builtins.str = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["duration", b"duration"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["cause", b"cause", "description", b"description", "duration", b"duration", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin", "peer", b"peer", "peer_last_id", b"peer_last_id"]) -> None: ...
+
+global___ReplicationStall = ReplicationStall
 
 @typing.final
 class Signing(google.protobuf.message.Message):

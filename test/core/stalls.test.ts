@@ -1,0 +1,98 @@
+import { describe, expect, test } from 'vitest';
+import { STALL_TIMEOUT_MS, type Stall } from '../../src/core/delivery/stall-detector.js';
+import { type Packet, rumor } from '../../src/core/protocol/packet.js';
+import { StallLogger } from '../../src/node/logging/stall-logger.js';
+import { NodeHarness, peer, vector } from './node-harness.js';
+
+const [a, b] = [peer(1), peer(2)];
+const SECONDS = STALL_TIMEOUT_MS / 1_000;
+
+/** Delivers packets from peer `a` once per second. */
+function repeat(harness: NodeHarness, seconds: number, packets: (second: number) => Packet[]): NodeHarness {
+  for (let second = 0; second < seconds; second++) harness.receive(a, ...packets(second)).wait(1_000);
+  return harness;
+}
+
+function stalled(): NodeHarness {
+  return repeat(new NodeHarness({ peers: [a, b] }), SECONDS + 1, () => [vector('Ann', 4)]);
+}
+
+describe('stalled replication', () => {
+  test('a node reports the origin and the peer once it has stayed behind without progress', () => {
+    const harness = repeat(new NodeHarness({ peers: [a] }), SECONDS - 1, () => [vector('Ann', 4)]);
+    expect(harness.node.listStalls()).toEqual([]);
+    expect(repeat(harness, 2, () => [vector('Ann', 4)]).node.listStalls()).toEqual([
+      { origin: 'Ann', peer: a, nextId: 1, peerNextId: 4, since: 0, cause: 'not-received' },
+    ]);
+  });
+
+  test('a stall ends with progress from any peer, with the loss of the lead, and with the removal of the peer', () => {
+    expect(
+      stalled()
+        .receive(b, rumor('Ann', 1, 'x'))
+        .node.listStalls(),
+    ).toEqual([]);
+    expect(stalled().receive(a, vector('Ann', 1)).node.listStalls()).toEqual([]);
+    expect(stalled().run((node) => node.removePeer(a) && node.listStalls())).toEqual([]);
+    expect(stalled().wait(121_000).node.listStalls()).toEqual([]);
+  });
+
+  test('later rumors and traffic from other origins do not hide a stall', () => {
+    const harness = repeat(new NodeHarness({ peers: [a] }), SECONDS + 1, (second) => [
+      vector('Ann', second + 3, 'Bob', second + 2),
+      rumor('Ann', second + 2, 'x'),
+      rumor('Bob', second + 1, 'x'),
+    ]);
+    expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', nextId: 1 }]);
+  });
+
+  test('an origin that waits behind a slow catch-up is not stalled', () => {
+    const harness = repeat(new NodeHarness({ peers: [a] }), 3 * SECONDS, (second) => [
+      vector('Ann', 1_000, 'Bob', 2),
+      rumor('Ann', second + 1, 'x'),
+    ]);
+    expect(harness.node.listStalls()).toEqual([]);
+  });
+
+  test('a peer that was ahead is reported as the cause when it becomes unreachable', () => {
+    const harness = new NodeHarness({ peers: [a] }).receive(a, vector('Ann', 4)).publish('x').wait(STALL_TIMEOUT_MS);
+    expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', cause: 'peer-unreachable' }]);
+  });
+
+  test('a peer that makes up origins fills only its own share of the sample', () => {
+    const forged = Array.from({ length: 500 }, (_, at) => [`fake${at}`, 2]).flat();
+    const harness = new NodeHarness({ peers: [a, b] });
+    for (let second = 0; second <= SECONDS; second++)
+      harness
+        .receive(b, vector(...forged))
+        .receive(a, vector('Ann', 2))
+        .wait(1_000);
+    const origins = harness.node.listStalls().map(({ origin }) => origin);
+    expect(origins).toHaveLength(65);
+    expect(origins).toContain('Ann');
+  });
+
+  test('the log reports each stall once, limits the warnings per minute, and reports the end of a stall', () => {
+    const [stall] = stalled().node.listStalls() as [Stall];
+    let stalls = [stall];
+    const lines: string[] = [];
+    const logger = new StallLogger(
+      () => stalls,
+      (level, message) => void lines.push(`${level} ${message}`),
+    );
+    logger.check(20_000);
+    logger.check(25_000);
+    stalls = [];
+    logger.check(30_000);
+    expect(lines).toEqual([
+      expect.stringMatching(
+        /^warn replication of "Ann" has stalled: message 1 .* 20 s, although 10.0.0.1:1 .* cause: /,
+      ),
+      'info replication of "Ann" is no longer stalled',
+    ]);
+    stalls = Array.from({ length: 50 }, (_, at) => ({ ...stall, origin: `n${at}` }));
+    logger.check(35_000);
+    logger.check(40_000);
+    expect(lines.filter((line) => line.startsWith('warn'))).toHaveLength(5);
+  });
+});
