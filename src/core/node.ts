@@ -495,6 +495,7 @@ export class Node {
     const signer = new RumorSigner(this.origin, this.parts.random, this.parts.rumors, signing(name));
     for (const origin of storage?.restored.origins ?? [])
       signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastMessage);
+    for (const origin of this.parts.rumors.origins) origin.isSigned = signer.chains.keyOf(origin.name) !== undefined;
     return signer;
   }
 

@@ -2,6 +2,7 @@
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
@@ -60,6 +61,8 @@ class Signer {
 
 const verifyingNode = ({ settings, ...options }: NodeHarnessOptions = {}) =>
   new NodeHarness({ peers: [a, b], signing: keys.open, settings: { signatures: 1, coin: 0, ...settings }, ...options });
+
+const verifierStatus = status([], ALL_ORIGINS, Capability.bundles | Capability.signatures);
 
 describe('signature verification', () => {
   test('a node accepts signed rumors, and unsigned rumors from origins that have never signed', () => {
@@ -131,6 +134,36 @@ describe('signature verification', () => {
     expect(dropsOf(node)).toEqual([]);
     node.clear().receive(peer(3), vector('Bob', 2));
     expect(node.takeRumors()[0]?.rumor).toEqual(rumor('Bob', 2, 'I am Bob'));
+  });
+
+  test.each([1, 4, 1_000_000])(
+    'a forged signature on ID %i does not mute an origin that has sent only route rumors',
+    (id) => {
+      const node = verifyingNode().receive(a, ...[1, 2, 3].map((each) => rumor('Bob', each, '')));
+      node.receive(a, new Signer('Bob').sign(id, 'forged')).receive(a, rumor('Bob', 4, 'x'), rumor('Bob', 5, 'y'));
+      expect(node.log.at(-1)).toBe('Bob 5 y');
+    },
+  );
+
+  test('a forged signature does not mute an unsigned origin whose messages have been evicted', () => {
+    const origins = [{ name: 'Bob', nextId: 4, nextHop: a }];
+    const node = verifyingNode({ storage: new FakeDurableLog({ start: 3, nextIds: new Map([['Bob', 4]]), origins }) });
+    node.receive(b, new Signer('Bob').sign(4, 'forged')).receive(a, rumor('Bob', 5, 'x'));
+    expect(node.node.nextId('Bob')).toBe(6);
+  });
+
+  test('a relay sends a new verifying peer the unsigned route rumors of an origin before a forged signature', () => {
+    const relay = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
+    relay.receive(a, rumor('Bob', 1, ''), new Signer('Bob').sign(2, 'forged'));
+    expect(rumorsOf(relay.clear().receive(b, verifierStatus))).toEqual(['Bob 1 to 2', 'Bob 2 to 2']);
+  });
+
+  test("a relay never sends a signed origin's bare route rumors to a verifying peer that lacks the key", () => {
+    const relay = new NodeHarness({ peers: [a, b], settings: { extensions: 1 } }).receive(b, verifierStatus);
+    relay.receive(a, new Signer('Ann').sign(3, 'x'), rumor('Ann', 1, '')).receive(b, verifierStatus);
+    expect(rumorsOf(relay)).toEqual([]);
+    relay.receive(a, rumor('Ann', 2, '')).receive(b, verifierStatus);
+    expect(new Set(rumorsOf(relay))).toEqual(new Set(['Ann 3 to 2']));
   });
 
   test('a node with a list of trusted keys accepts rumors only from the listed origins', () => {
@@ -287,7 +320,7 @@ describe('detection of origins that sign conflicting rumors', () => {
 
   test.each([
     ['a signed message', (ann: Signer) => ann.sign(1, 'x')],
-    ['an unsigned route rumor', () => rumor('Ann', 1, '')],
+    ['a signed route rumor', (ann: Signer) => ann.sign(1, '')],
   ])(
     "a node that has stored %s from an origin accepts that origin's route rumors and messages after the origin restarts",
     (_, stored) => {
@@ -352,6 +385,43 @@ describe('route rumors inferred from a gap between signed rumors', () => {
       .receive(c, status([], ALL_ORIGINS, Capability.bundles | Capability.signatures));
     expect(rumorsOf(node)).toEqual([`Far ${LIMITS.maxRumorId} to 3`]);
     expect(node.node.withheld).toBeUndefined();
+  });
+
+  test.each(['mongering', 'tree'] as const)(
+    'with %s, verifying nodes relay a message that follows thousands of route rumors to a non-verifying node',
+    (strategy) => {
+      const nodes = ['Ann', 'Bob', 'Cat', 'Dan'].map(
+        (name, at) =>
+          new NodeHarness({
+            name,
+            peers: at === 0 ? [] : [peer(at)],
+            strategy: BUILT_IN_STRATEGIES[strategy],
+            signing: keys.open,
+            settings: { extensions: 1, antiEntropy: 1_000, signatures: name === 'Dan' ? 0 : 1 },
+          }),
+      );
+      const [ann, , , dan] = nodes as [NodeHarness, NodeHarness, NodeHarness, NodeHarness];
+      for (let count = 0; count < 2 * LIMITS.impliedRouteRumors; count++) ann.run((node) => node.issueRoute());
+      ann.publish('hello');
+      for (let now = 0; now < 60_000 && dan.log.length === 0; now += 5)
+        for (const [at, node] of nodes.entries())
+          for (const { packet, to } of node.wait(5).takeSent()) nodes[to.port - 1]?.receive(peer(at + 1), packet);
+      expect(dan.log).toEqual([`Ann ${2 * LIMITS.impliedRouteRumors + 1} hello`]);
+    },
+  );
+
+  test('a node backs off from fetching the route rumors of a forged gap, and forwards only those that arrive', () => {
+    const node = open()
+      .receive(a, status([], ALL_ORIGINS, Capability.bundles), far)
+      .clear();
+    for (let second = 0; second < 600; second++) node.wait(1_000).receive(c, vector());
+    expect(node.takeStatuses().filter(({ to }) => to === a).length).toBeLessThan(20);
+    node.receive(a, rumor('Far', 2, ''), rumor('Far', 3, ''), rumor('Far', 1_000, '')).clear();
+    expect(rumorsOf(node.receive(c, vector())).filter((line) => !line.includes(`${far.id}`))).toEqual([
+      'Far 1 to 3',
+      'Far 2 to 3',
+      'Far 3 to 3',
+    ]);
   });
 
   test('a restarted node still refuses to fill a long gap between signed rumors with route rumors', () => {

@@ -16,6 +16,7 @@ import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
+import { ImpliedRangeFetcher } from './implied-range-fetcher.js';
 import { type DeliveryListener, Sender } from './sender.js';
 import { fullStatusFor, probeUnvalidatedPeer } from './statuses.js';
 import { type Gap, MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
@@ -40,6 +41,8 @@ export class Delivery {
   private readonly acknowledgments: Acknowledgments;
   /** Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined;
+  /** Created when a peer first needs route rumors that a signed rumor skipped. */
+  fetcher: ImpliedRangeFetcher | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -154,6 +157,7 @@ export class Delivery {
   /** Discards the rumors in flight and all other state of an origin, so that its slot can be reused. */
   removeOrigin(origin: Origin): void {
     for (const session of this.sender.sessions) session.removeOrigin(origin);
+    this.fetcher?.removeOrigin(origin);
   }
 
   /**
@@ -188,6 +192,8 @@ export class Delivery {
     // Most Statuses in a quiet network end here.
     if (neighbor.session === undefined && this.parts.vector.isFullVector(status)) return this.emitInSync(peer);
     const comparison = this.compare(status, peer);
+    if (comparison.implied !== undefined)
+      for (const origin of comparison.implied) (this.fetcher ??= new ImpliedRangeFetcher(this.parts)).fetch(origin);
     if (neighbor.session === undefined && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
     const acknowledged = neighbor.session === undefined ? [] : this.takeAcknowledged(neighbor.session, comparison);
     const session = this.sender.open(peer) as Session;

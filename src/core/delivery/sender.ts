@@ -121,7 +121,7 @@ export class Sender implements Timer {
     const { context, rumors, settings } = this.parts;
     const origin = rumors.find(rumor.origin);
     const session = origin && this.open(to);
-    if (origin === undefined || session === undefined) return false;
+    if (origin === undefined || session === undefined || this.isMissingSignature(rumor, origin, to)) return false;
     if (
       origin.impliedRange !== undefined &&
       rumor.id >= endOfSendableRange(this.parts, origin, session.nextIdOf(origin), to)
@@ -228,16 +228,27 @@ export class Sender implements Timer {
    * Sends one rumor that the peer is missing. Route rumors are stored without their signatures, so a peer that verifies
    * signatures would reject them. A route rumor is therefore preceded by the later signed rumor that authenticates it
    * (K10 in docs/reference/protocol.md).
+   *
+   * The first rumor that a peer accepts decides whether the peer requires signatures from the origin (K6). A peer that
+   * has no rumor yet must therefore see neither a signed origin's bare route rumor nor an unsigned origin's forged
+   * signature first.
    */
   private sendMissingRumor(session: Session, transfer: Transfer, rumor: Rumor): boolean {
     const { origin } = transfer;
     const { now } = this.parts.context;
-    const cover = origin.findCoveringRumor(rumor);
+    const isFirst = session.nextIdOf(origin) === 1;
+    const cover = isFirst && !origin.isSigned ? undefined : origin.findCoveringRumor(rumor);
     if (cover !== undefined && transfer.sentAt(cover.id) <= now - this.retransmitTimeout(session))
       this.monger(session, origin, cover);
+    if (isFirst && this.isMissingSignature(rumor, origin, session.peer)) return false;
     if (!this.monger(session, origin, rumor)) return false;
     if (session.state === 'catch-up') this.catchUp.spend(now, this.costOf(rumor, session));
     return true;
+  }
+
+  /** Returns whether a rumor is a signed origin's route rumor without its signature, and the peer would verify it. */
+  private isMissingSignature({ text, raw }: Rumor, { isSigned }: Origin, peer: Peer): boolean {
+    return isSigned && text === '' && raw === undefined && this.parts.peers.hasCapability(peer, Capability.signatures);
   }
 
   // Flow control.

@@ -11,7 +11,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
-import { type Rumor, rumor } from '../protocol/packet.js';
+import { hasSignature, type Rumor, rumor } from '../protocol/packet.js';
 import type { ReceiveResult } from '../rumors/rumor-store.js';
 import { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
@@ -40,8 +40,18 @@ export class RumorReceiver {
   }
 
   receive(received: Rumor, from: Peer): void {
+    if (this.signedRumors === undefined && hasSignature(received)) this.recordSignature(received, from);
     const unchecked = this.signedRumors === undefined ? received : this.signedRumors.receive(received, from);
     if (unchecked !== undefined) this.handle(unchecked, from);
+  }
+
+  /**
+   * Marks an origin as signed if no unsigned rumor came first. The signed rumor itself may be too far ahead to be
+   * stored, but the route rumors that follow must not reach a verifying peer before a signature does (K10).
+   */
+  private recordSignature({ origin: name }: Rumor, from: Peer): void {
+    const origin = this.parts.rumors.getOrAddOrigin(name, from);
+    if (origin?.nextId === 1) origin.isSigned = true;
   }
 
   /** Verifies the signed rumors that have arrived since the last call. */
@@ -93,6 +103,7 @@ export class RumorReceiver {
     if (reception === 'early') return this.disseminate(rumor, from);
     if (reception === 'announced') this.learnAnnounced(rumor, from);
     this.node.strategy.onKnown(rumor, from);
+    if (reception === 'known') this.node.strategy.delivery.fetcher?.onKnown(rumor, from);
     if (reception === 'collision') this.checkOwnName(rumor, from, true);
     if (reception === 'recovered') return this.node.strategy.delivery.offerToAll(rumor, from);
     if (reception === 'known' || reception === 'buffered' || reception === 'announced') return;

@@ -44,7 +44,8 @@ export const LIMITS = {
   /**
    * Budget for route rumors that a node never received, but whose IDs a later signature implies. The node sends such
    * route rumors one by one to peers that do not verify signatures, so the budget limits amplification. Each signed
-   * rumor refills the budget by 8, because 8 route rumors are about as large as one signed rumor.
+   * rumor refills the budget by 8, because 8 route rumors are about as large as one signed rumor. Beyond the
+   * budget, the node first fetches the route rumors from its peers.
    */
   impliedRouteRumors: 4_096,
   /**

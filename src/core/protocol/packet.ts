@@ -469,3 +469,9 @@ const NO_RESULTS: readonly SearchResult[] = [];
 export function hasVersionVector(packet: Packet): packet is Status {
   return packet.kind === 'status' && (packet.route === undefined || packet.route === '');
 }
+
+/** Returns whether a rumor's encoding ends with a signature field (K1), without verifying the signature. */
+export function hasSignature({ raw }: Pick<Rumor, 'raw'>): boolean {
+  // The two-byte tag of field 21 and the length precede the 64 bytes of the signature.
+  return raw?.at(-67) === 0xaa && raw.at(-66) === 0x01 && raw.at(-65) === 64;
+}

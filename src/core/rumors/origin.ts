@@ -34,7 +34,7 @@ export class Origin {
   earlyBytes = 0;
   /**
    * The IDs that a signed rumor skipped, which are known to be route rumors although they were never received. Set only
-   * if there are too many to send to peers individually.
+   * if there are too many to generate for peers. The range shrinks as `ImpliedRangeFetcher` receives the rumors.
    */
   impliedRange: IdRange | undefined;
   /**
@@ -48,6 +48,11 @@ export class Origin {
    * message could otherwise never accept the later ones.
    */
   sendsPlaceholders = false;
+  /**
+   * Whether the first rumor that this node saw from the origin had a signature. The signature is unverified if this
+   * node does not verify signatures.
+   */
+  isSigned = false;
   private rumors: Rumor[] = [];
   /** The messages from before the last restart, which stay on disk. */
   private restored: RestoredMessages | undefined;

@@ -18,7 +18,7 @@ import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
-import { type ClusterFields, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
+import { type ClusterFields, hasSignature, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
 import {
   type DataLossScope,
   type DurableLog,
@@ -97,7 +97,8 @@ export class RumorStore {
     for (const { name, nextId, nextHop, impliedRange } of origins) {
       const origin = this.restoreOrigin(name, nextHop);
       origin.continueAt(nextId, nextHop);
-      origin.impliedRange ??= impliedRange;
+      if (impliedRange !== undefined)
+        origin.impliedRange = impliedRange.from < impliedRange.to ? impliedRange : undefined;
     }
     this.losses = losses;
     for (const origin of this.origins)
@@ -152,6 +153,7 @@ export class RumorStore {
     const next = signer?.sign(plain) ?? plain;
     const position = this.log.next;
     own.sendsPlaceholders = true;
+    if (next.id === 1) own.isSigned = signer !== undefined;
     this.accept(own, next, undefined);
     return { rumor: next, position };
   }
@@ -284,7 +286,12 @@ export class RumorStore {
    */
   extendImpliedRange(origin: Origin, to: number): void {
     origin.impliedRange = { from: Math.min(origin.impliedRange?.from ?? origin.nextId, origin.nextId), to };
-    this.messageLog?.durable?.persistImpliedRange(origin.name, origin.impliedRange);
+    this.persistImpliedRange(origin);
+  }
+
+  /** Persists an origin's current implied range. An empty range stands for no range. */
+  persistImpliedRange({ name, impliedRange }: Origin): void {
+    this.messageLog?.durable?.persistImpliedRange(name, impliedRange ?? { from: 0, to: 0 });
   }
 
   /** Returns a rumor's log entry if it is among the most recent entries. Route rumors have no log entry. */
@@ -330,7 +337,9 @@ export class RumorStore {
   private restoreMessages(name: string, messages: RestoredMessages): void {
     const [first, last] = messages.firstAndLast;
     const nextHop = name === this.context.origin ? undefined : last.receivedFrom;
-    this.restoreOrigin(name, first.receivedFrom).restore(messages, nextHop);
+    const origin = this.restoreOrigin(name, first.receivedFrom);
+    origin.restore(messages, nextHop);
+    origin.isSigned = hasSignature(first);
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
@@ -425,7 +434,7 @@ export class RumorStore {
 
 /**
  * An origin whose rumors cannot be sent to a peer. Because the peer does not verify signatures, it would need every
- * route rumor that a signed rumor skipped, and there are too many to send.
+ * route rumor that a signed rumor skipped, and this node has yet to fetch them.
  */
 export interface WithheldOrigin {
   readonly origin: string;

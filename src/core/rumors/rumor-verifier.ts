@@ -49,15 +49,17 @@ export class RumorVerifier {
   /**
    * Queues a rumor for verification and returns undefined. If the rumor needs no verification, returns it instead.
    *
-   * If an origin's first message was unsigned, all of its later rumors are treated as unsigned too. Otherwise, an
-   * attacker could silence the origin by signing one rumor in its name. Any signature is removed from such rumors, so
-   * that other nodes do not associate the attacker's key with the origin either.
+   * If an origin's first rumor was unsigned, even a route rumor, its later rumors are treated as unsigned too.
+   * Otherwise, an attacker could silence the origin by signing one rumor in its name. Any signature is removed from
+   * such rumors, so that other nodes do not associate the attacker's key with the origin either.
    */
   receive(received: Rumor, from: Peer): Rumor | undefined {
     const signature = this.signatures.read(received);
     if (!this.chains.mustBeSigned(received.origin)) {
       if (signature === undefined) return received;
-      if (this.rumors.find(received.origin)?.lastMessage !== undefined)
+      const origin = this.rumors.find(received.origin);
+      // Only a route remains of evicted messages and of a reference node's route rumors. A gap alone proves nothing.
+      if (origin !== undefined && (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined))
         return rumor(received.origin, received.id, received.text, undefined, received.cluster);
     }
     const arrival = { rumor: received, from, signature };
@@ -177,6 +179,7 @@ export class RumorVerifier {
   private accept({ rumor, from, signature }: Arrival): void {
     const origin = this.rumors.getOrAddOrigin(rumor.origin, from);
     if (origin === undefined) return this.handler.refuse(rumor, from, 'origins-full');
+    origin.isSigned = true;
     this.skipRouteRumors(origin, rumor.id);
     this.link(rumor, signature);
     this.handler.handle(rumor, from);
@@ -184,8 +187,8 @@ export class RumorVerifier {
 
   /**
    * Advances an origin's next ID to `id` and treats the skipped IDs as route rumors. A single signed rumor can skip any
-   * number of IDs. If there are more than the budget allows, they are recorded as a range and are not sent to peers
-   * individually.
+   * number of IDs. If there are more than the budget allows, they are recorded as a range and must be fetched before
+   * they are sent to peers (see `ImpliedRangeFetcher`).
    */
   private skipRouteRumors(origin: Origin, id: number): void {
     const skipped = Math.max(0, id - origin.nextId);

@@ -258,10 +258,10 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.hasReportedWithheld = true;
     const { origin } = withheld;
     const peer = formatAddress(withheld.peer);
-    const reason = 'the origin skipped a large range of rumor IDs, which only peers that verify signatures can accept';
+    const reason = 'the peer first needs many route rumors that this node must fetch from its other peers';
     this.parts.report(
       'warn',
-      `not sending messages from "${origin}" to ${peer}: ${reason}; start the peer with -sign`,
+      `delaying messages from "${origin}" to ${peer}: ${reason}; if they do not arrive, start the peer with -sign`,
       {
         origin,
         peer,
