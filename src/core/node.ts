@@ -40,6 +40,7 @@ import {
   Capability,
   type Dialect,
   type Packet,
+  type Receipt,
   type RouteControlPacket,
   STANDARD_CAPABILITIES,
   type Status,
@@ -175,13 +176,13 @@ export class Node {
   get areIdsFinal(): boolean {
     return (
       this.isSettled &&
-      (this.sequenceRecovery?.isFinal !== false || this.replication.countReplicas(0) >= this.neighbors.length)
+      (this.sequenceRecovery?.isFinal !== false || this.replication.reportCount >= this.neighbors.length)
     );
   }
 
   /** Tracks which neighbors have stored this node's rumors. Tracking starts with the first access. */
   get replication(): ReplicaTracker {
-    this.replicaTracker ??= new ReplicaTracker(this.parts, this);
+    this.replicaTracker ??= new ReplicaTracker(this.parts, this, this.signer?.options.keys);
     return this.replicaTracker;
   }
 
@@ -557,7 +558,13 @@ export class Node {
     if ((status.capabilities & Capability.query) !== 0 && this.settings.extensions !== 0)
       this.parts.outbox.send(this.parts.vector.withEntries([]), from);
     this.routeDiscovery?.onStatus(from);
-    this.compare(status, from);
+    if (status.receipt === undefined || this.settings.extensions === 0) this.compare(status, from);
+    else this.receiveReceipt(status.receipt, from);
+  }
+
+  private receiveReceipt({ ranges, holder }: Receipt, from: Peer): void {
+    if (holder === undefined) this.replication.issuer.onRequest(ranges, from);
+    else this.replicaTracker?.onReceipt(ranges, holder, from);
   }
 
   private compare(status: Status, from: Peer): void {

@@ -1,11 +1,13 @@
 // Reads and writes the StatusPacket message, which carries version vector entries, their scope, the sender's
-// capabilities, address validation fields and fingerprints.
+// capabilities, address validation fields, fingerprints and receipts.
 import type { DropReason } from '../core/protocol/events.js';
 import {
   ALL_ORIGINS,
   type Fingerprints,
   LISTED_ORIGINS,
+  type MessageRange,
   type RangeFingerprint,
+  type Receipt,
   type Status,
   type StatusScope,
   type Want,
@@ -35,6 +37,7 @@ const RESPONSE = 0xa0;
 const FINGERPRINTS = 0xaa;
 const NAME = 0xb2;
 const WANTS_NAME = 0xb8;
+const RECEIPT = 0x11a;
 const KNOWN = (0b1111_1111 << 16) | 0b110;
 
 const IDENTIFIER = 0x0a;
@@ -56,6 +59,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   let fingerprints: Fingerprints | undefined;
   let name: string | undefined;
   let wantsName = false;
+  let receipt: Receipt | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === WANT) wants.push(readWant(reader));
@@ -68,6 +72,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
     else if (tag === FINGERPRINTS) fingerprints = readFingerprints(reader);
     else if (tag === NAME) name = reader.name();
     else if (tag === WANTS_NAME) wantsName = reader.uint32() !== 0;
+    else if (tag === RECEIPT) receipt = readReceipt(reader);
     else reader.skip(tag, KNOWN);
   }
   if (listed && range !== undefined) return 'bad-status';
@@ -83,6 +88,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
     fingerprints,
     name,
     wantsName,
+    receipt,
   };
 }
 
@@ -102,8 +108,8 @@ function readWant(reader: ProtobufReader): Want {
 
 /**
  * Returns the encoded size of a simple Status, or undefined if the Status has a route, range, challenge, response,
- * fingerprints or name fields. The size is computed without encoding the packet, because the emulator calls this
- * function millions of times.
+ * fingerprints, receipt or name fields. The size is computed without encoding the packet, because the emulator calls
+ * this function millions of times.
  */
 export function plainStatusSize({
   want: wants,
@@ -115,6 +121,7 @@ export function plainStatusSize({
   scope,
   name,
   wantsName,
+  receipt,
 }: Status): number | undefined {
   if (
     route !== undefined ||
@@ -123,6 +130,7 @@ export function plainStatusSize({
     fingerprints !== undefined ||
     name !== undefined ||
     wantsName ||
+    receipt !== undefined ||
     scope.kind === 'range'
   )
     return undefined;
@@ -149,7 +157,8 @@ export function writeStatus(message: Status, target: Uint8Array, offset: number)
     end = endLengthDelimitedField(target, body, writeFingerprints(message.fingerprints, target, body));
   }
   if (message.name !== undefined) end = writeTextField(target, end, NAME, message.name);
-  return message.wantsName ? writeUintField(target, end, WANTS_NAME, 1) : end;
+  if (message.wantsName) end = writeUintField(target, end, WANTS_NAME, 1);
+  return message.receipt === undefined ? end : writeReceipt(message.receipt, target, end);
 }
 
 function writeWant(entry: Want, target: Uint8Array, offset: number): number {
@@ -161,6 +170,59 @@ function writeWant(entry: Want, target: Uint8Array, offset: number): number {
 function writeScope(scope: StatusScope, target: Uint8Array, offset: number): number {
   if (scope.kind === 'listed') return writeUintField(target, offset, LISTED_ONLY, 1);
   return scope.kind === 'all' ? offset : STATUS_RANGE_FIELD.write(target, offset, RANGE, scope);
+}
+
+const RECEIPT_RANGES = 0x0a;
+const HOLDER = 0x12;
+const RECEIPT_KNOWN = 0b110;
+
+const RANGE_ORIGIN = 0x0a;
+const FIRST_ID = 0x10;
+const LAST_ID = 0x18;
+const DIGEST = 0x20;
+const MESSAGE_RANGE_KNOWN = 0b11110;
+
+function readReceipt(reader: ProtobufReader): Receipt {
+  const outer = reader.enter();
+  const ranges: MessageRange[] = [];
+  let holder: string | undefined;
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    if (tag === RECEIPT_RANGES) ranges.push(readMessageRange(reader));
+    else if (tag === HOLDER) holder = reader.name();
+    else reader.skip(tag, RECEIPT_KNOWN);
+  }
+  reader.leave(outer);
+  return { ranges, holder };
+}
+
+function readMessageRange(reader: ProtobufReader): MessageRange {
+  const outer = reader.enter();
+  const range = { origin: '', firstId: 0, lastId: 0, digest: 0 };
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    if (tag === RANGE_ORIGIN) range.origin = reader.name();
+    else if (tag === FIRST_ID) range.firstId = reader.uint32();
+    else if (tag === LAST_ID) range.lastId = reader.uint32();
+    else if (tag === DIGEST) range.digest = reader.uint53();
+    else reader.skip(tag, MESSAGE_RANGE_KNOWN);
+  }
+  reader.leave(outer);
+  return range;
+}
+
+function writeReceipt({ ranges, holder }: Receipt, target: Uint8Array, offset: number): number {
+  const body = beginLengthDelimitedField(target, offset, RECEIPT);
+  let end = body;
+  for (const { origin, firstId, lastId, digest } of ranges) {
+    const rangeBody = beginLengthDelimitedField(target, end, RECEIPT_RANGES);
+    end = writeTextField(target, rangeBody, RANGE_ORIGIN, origin);
+    end = writeUintField(target, end, FIRST_ID, firstId);
+    end = writeUintField(target, end, LAST_ID, lastId);
+    end = endLengthDelimitedField(target, rangeBody, writeUintField(target, end, DIGEST, digest));
+  }
+  if (holder !== undefined) end = writeTextField(target, end, HOLDER, holder);
+  return endLengthDelimitedField(target, body, end);
 }
 
 const SALT = 0x08;

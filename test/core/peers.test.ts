@@ -307,11 +307,11 @@ describe('the anti-amplification limit', () => {
 
 test('unvalidated and removed peers do not count as replicas of a message', () => {
   const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
-  const { replication } = node.node;
+  const replicas = node.node.replication.request({ origin: 'Me', firstId: 1, lastId: 1, digest: 0 });
   node.receive(b, vector('Me', 2));
-  expect(replication.countReplicas(1)).toBe(0);
+  expect(replicas.count()).toBe(0);
   node.receive(a, vector('Me', 2));
-  expect(replication.countReplicas(1)).toBe(1);
+  expect(replicas.count()).toBe(1);
   node.run((core) => core.removePeer(a));
-  expect(replication.countReplicas(1)).toBe(0);
+  expect(replicas.count()).toBe(0);
 });

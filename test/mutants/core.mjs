@@ -533,15 +533,11 @@ export const CORE = [
   [
     'unvalidated-peer-counts-as-replica',
     'delivery/replica-tracker.ts',
-    '|| peers.isUnvalidated(from)) return;',
-    ') return;',
+    'if (this.parts.peers.isUnvalidated(from)) return;',
+    '',
   ],
-  [
-    'removed-peer-counts-as-replica',
-    'delivery/replica-tracker.ts',
-    'removePeer(peer: Peer): void {\n    this.nextIds.delete(peer);',
-    'removePeer(_peer: Peer): void {',
-  ],
+  ['removed-peer-counts-as-replica', 'delivery/replica-tracker.ts', 'confirmations.delete(peer);', ''],
+  ['receipt-precedes-sync', 'delivery/receipt-issuer.ts', 'durable.persistedEnd >= next', 'next >= 0'],
   [
     'rejected-requests-inflate-rate-limit',
     'peers/rate-limiter.ts',

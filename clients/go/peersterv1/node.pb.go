@@ -1592,8 +1592,10 @@ type SendMessageRequest struct {
 	// returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
 	// and persists them if it has a data directory.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Optional. The number of nodes that must have the message before the call returns, counting this node and its direct
-	// peers. If 0 or 1, the call does not wait for peers. Larger values are valid only for rumors.
+	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
+	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
+	// memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
+	// rumors.
 	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
 	// Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`

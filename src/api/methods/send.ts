@@ -5,10 +5,13 @@
 // messages. The messages therefore get consecutive IDs, and a rejected request has no effect.
 
 import type { CallContext } from 'nice-grpc-common';
+import { rangeDigest } from '../../core/delivery/receipt-issuer.js';
+import type { ReplicaRequest } from '../../core/delivery/replica-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node, PositionedEntry } from '../../core/node.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import type { MessageRange } from '../../core/protocol/packet.js';
 import { validateMessageText } from '../../core/protocol/validation.js';
 import type {
   BatchSendMessagesRequest,
@@ -79,50 +82,47 @@ export class MessageSender {
     return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
   }
 
-  /**
-   * Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored the last message.
-   * Nodes store the rumors of an origin in order, so these nodes also have the earlier messages.
-   */
+  /** Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored all its messages. */
   private async sendReplicated(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
-    const { minReplicas, requestId } = request;
+    const { minReplicas, requestId, texts } = request;
     const wait = toWaitOptions(request, call);
     checkMinReplicas(this.context.control, request);
     if (!this.responses.has(requestId)) {
       // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
-      // reuse an ID, and a neighbor that has the older message with that ID would be counted as a replica.
-      await this.awaitReplicas(0, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
+      // reuse an ID, and a course node that has the older message with that ID would be counted as a replica.
+      await this.awaitReplicas(undefined, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
     }
     const response = await this.publishOnce(request, call.signal);
-    await this.awaitReplicas(
-      response.id,
-      minReplicas,
-      (node) => node.replication.countReplicas(response.id) >= minReplicas - 1,
-      wait,
-    );
+    const range = {
+      origin: response.origin,
+      firstId: response.id - texts.length + 1,
+      lastId: response.id,
+      digest: rangeDigest(texts[0] as string, texts.at(-1) as string),
+    };
+    await this.awaitReplicas(range, minReplicas, (_, replicas) => 1 + replicas.count() >= minReplicas, wait);
     return response;
   }
 
   /**
-   * Asks the neighbors to store this node's rumor `id`, and waits until `isDone` returns true. If `id` is 0, the
-   * neighbors are only asked which rumors they have. Throws TIMED_OUT.
+   * Asks the neighbors to store a range of this node's messages, and waits until `isDone` returns true. Without a
+   * range, the neighbors are only asked which rumors they have. Throws TIMED_OUT.
    */
   private async awaitReplicas(
-    id: number,
+    range: MessageRange | undefined,
     minReplicas: number,
-    isDone: (node: Node) => boolean,
+    isDone: (node: Node, replicas: ReplicaRequest) => boolean,
     wait: WaitOptions,
   ): Promise<void> {
     const { control, notifier } = this.context;
-    const cancelRequest = control.command((node) =>
-      node.replication.requestReplicas(id, id === 0 ? Number.POSITIVE_INFINITY : minReplicas - 1),
-    );
-    if (await awaitChange(control, notifier, () => control.query(isDone), wait).finally(cancelRequest)) return;
-    const replicaCount = id === 0 ? 0 : 1 + control.query((node) => node.replication.countReplicas(id));
+    const replicas = control.command((node) => node.replication.request(range));
+    const check = (): boolean => control.query((node) => isDone(node, replicas));
+    if (await awaitChange(control, notifier, check, wait).finally(replicas.cancel)) return;
+    const replicaCount = range === undefined ? 0 : 1 + replicas.count();
     const buildMessage: ErrorMessageBuilder = (term) =>
-      id === 0
+      range === undefined
         ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${term('request_id')}`
         : `${replicaCount} of ${minReplicas} nodes have stored the message so far; retry with the same ${term('request_id')} to keep waiting`;
-    throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(id) });
+    throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(range?.lastId ?? 0) });
   }
 
   private publishOnce(submission: PublishRequest, signal: AbortSignal): Promise<SendMessageResponse> {

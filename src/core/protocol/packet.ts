@@ -128,7 +128,28 @@ export interface Status {
   readonly name: string | undefined;
   /** Whether the sender asks the receiver to include its name in its next Status. */
   readonly wantsName: boolean;
+  /** A receipt or a request for one. Sent only to peers that announced `Capability.routes`. */
+  readonly receipt: Receipt | undefined;
 }
+
+/** A confirmation that a node has stored messages, or a request for such a confirmation. */
+export interface Receipt {
+  readonly ranges: readonly MessageRange[];
+  /** Name of the node that has stored the messages, or undefined in a request. */
+  readonly holder: string | undefined;
+}
+
+/** Consecutive messages of one origin, from `firstId` through `lastId`. */
+export interface MessageRange {
+  readonly origin: string;
+  readonly firstId: number;
+  readonly lastId: number;
+  /** A 53-bit hash of the first and the last payload, which detects different messages under the same IDs. */
+  readonly digest: number;
+}
+
+/** Maximum number of ranges in a `Receipt`, which bounds the work that one request causes. */
+export const MAX_RECEIPT_RANGES = 16;
 
 /**
  * An entry of the `tree` strategy's control packet. It reports which rumors of one origin the sender has, and whether
@@ -290,7 +311,7 @@ export const Capability = {
   trees: 2,
   /** The node verifies signatures, so it can accept a signed rumor without the preceding route rumors. */
   signatures: 4,
-  /** The node exchanges names with its neighbors and repairs routes on demand. */
+  /** The node exchanges names and receipts with its neighbors and repairs routes on demand. */
   routes: 8,
   /** Set in a single Status to ask a peer that supports route repair to announce its capabilities immediately. */
   query: 16,
@@ -366,6 +387,7 @@ export function status(
     fingerprints: undefined,
     name: undefined,
     wantsName: false,
+    receipt: undefined,
   };
 }
 

@@ -3,7 +3,7 @@
 import { limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
-import type { Packet, RangeFingerprint } from './packet.js';
+import { MAX_RECEIPT_RANGES, type Packet, type RangeFingerprint, type Receipt } from './packet.js';
 import { utf8Length } from './utf8.js';
 
 /**
@@ -27,6 +27,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'routeAck':
       return undefined;
     case 'status':
+      if (packet.receipt !== undefined && !isValidReceipt(packet.receipt)) return 'bad-status';
       if (packet.name !== undefined && !isValidName(packet.name)) return 'bad-name';
       return packet.fingerprints?.ranges.every(hasValidBounds) === false ? 'bad-name' : undefined;
     case 'simple':
@@ -43,6 +44,14 @@ export function validatePacket(packet: Packet): DropReason | undefined {
  */
 function hasValidBounds({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
+}
+
+function isValidReceipt({ ranges, holder }: Receipt): boolean {
+  return (
+    ranges.length <= MAX_RECEIPT_RANGES &&
+    (holder === undefined || isValidName(holder)) &&
+    ranges.every(({ origin, firstId, lastId }) => isValidName(origin) && firstId >= 1 && firstId <= lastId)
+  );
 }
 
 /** Returns whether a name may appear in a packet. */

@@ -119,11 +119,21 @@ const unicast = fc.oneof(
   fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),
   fc.tuple(name, name, uint32, results).map((fields) => searchReply(...fields)),
 );
+const receipt = fc.record(
+  {
+    ranges: fc.array(
+      fc.record({ origin: name, firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }, { noNullPrototype: true }),
+    ),
+    holder: fc.option(name, { nil: undefined }),
+  },
+  { noNullPrototype: true },
+);
 const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(unicast, uint32, uint32).map(([packet, ackId, path]) => ({ ...packet, route: { ackId, path } })),
   fc.tuple(extendedStatus, name).map(([packet, sender]) => ({ ...packet, name: sender })),
   fc.tuple(extendedStatus, name).map(([packet, sender]) => ({ ...packet, name: sender, wantsName: true })),
   fc.tuple(uint32, name, uint32).map((fields) => routeRequest(...fields)),
+  fc.tuple(extendedStatus, receipt).map(([packet, each]) => ({ ...packet, receipt: each })),
   uint32.map(routeReply),
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );

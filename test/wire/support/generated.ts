@@ -139,6 +139,10 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
     fingerprints: fingerprintsOf(packet),
     name: packet.name,
     wantsName: packet.wantsName || undefined,
+    receipt: packet.receipt && {
+      ranges: packet.receipt.ranges.map((range) => ({ ...range, digest: BigInt(range.digest) })),
+      holder: packet.receipt.holder,
+    },
   };
 }
 

@@ -315,7 +315,7 @@ export interface StatusPacket {
    * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
    * - 0x4 (signatures): signature verification.
-   * - 0x8 (routes): name exchange and route repair.
+   * - 0x8 (routes): name exchange, receipts and route repair.
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
    * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    */
@@ -362,7 +362,40 @@ export interface StatusPacket {
     | string
     | undefined;
   /** If true, the sender asks the receiver to set `name` in its next Status. This field is a Peerster extension. */
-  wantsName?: boolean | undefined;
+  wantsName?:
+    | boolean
+    | undefined;
+  /**
+   * A receipt or a request for one. Sent only to peers that have announced the routes capability, in a Status that
+   * covers no origins. This field is a Peerster extension.
+   */
+  receipt: Receipt | undefined;
+}
+
+/** A confirmation that a node has stored messages, or a request for such a confirmation. */
+export interface Receipt {
+  /** The messages, in at most 16 ranges. */
+  ranges: MessageRange[];
+  /** The name of the node that has stored the messages. Omitted in a request. */
+  holder?: string | undefined;
+}
+
+/** Consecutive messages of one origin. */
+export interface MessageRange {
+  /** The origin of the messages. */
+  origin?:
+    | string
+    | undefined;
+  /** The ID of the first message. */
+  firstId?:
+    | number
+    | undefined;
+  /** The ID of the last message. */
+  lastId?:
+    | number
+    | undefined;
+  /** A 53-bit hash of the texts of the first and the last message. */
+  digest?: bigint | undefined;
 }
 
 /** A protocol extension that limits a Status packet to a range of origin names. Names are compared by UTF-16 code units. */
@@ -2089,6 +2122,7 @@ function createBaseStatusPacket(): StatusPacket {
     fingerprints: undefined,
     name: undefined,
     wantsName: undefined,
+    receipt: undefined,
   };
 }
 
@@ -2123,6 +2157,9 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     }
     if (message.wantsName !== undefined) {
       writer.uint32(184).bool(message.wantsName);
+    }
+    if (message.receipt !== undefined) {
+      Receipt.encode(message.receipt, writer.uint32(282).fork()).join();
     }
     return writer;
   },
@@ -2220,6 +2257,14 @@ export const StatusPacket: MessageFns<StatusPacket> = {
             message.wantsName = reader.bool();
             continue;
           }
+          case 35: {
+            if (tag !== 282) {
+              break;
+            }
+
+            message.receipt = Receipt.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2248,6 +2293,7 @@ export const StatusPacket: MessageFns<StatusPacket> = {
         : isSet(object.wants_name)
         ? globalThis.Boolean(object.wants_name)
         : undefined,
+      receipt: isSet(object.receipt) ? Receipt.fromJSON(object.receipt) : undefined,
     };
   },
 
@@ -2283,6 +2329,9 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     if (message.wantsName !== undefined) {
       obj.wantsName = message.wantsName;
     }
+    if (message.receipt !== undefined) {
+      obj.receipt = Receipt.toJSON(message.receipt);
+    }
     return obj;
   },
 
@@ -2305,6 +2354,222 @@ export const StatusPacket: MessageFns<StatusPacket> = {
       : undefined;
     message.name = object.name ?? undefined;
     message.wantsName = object.wantsName ?? undefined;
+    message.receipt = (object.receipt !== undefined && object.receipt !== null)
+      ? Receipt.fromPartial(object.receipt)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseReceipt(): Receipt {
+  return { ranges: [], holder: undefined };
+}
+
+export const Receipt: MessageFns<Receipt> = {
+  encode(message: Receipt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ranges) {
+      MessageRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.holder !== undefined) {
+      writer.uint32(18).string(message.holder);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Receipt {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReceipt();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(MessageRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.holder = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Receipt {
+    return {
+      ranges: globalThis.Array.isArray(object?.ranges) ? object.ranges.map((e: any) => MessageRange.fromJSON(e)) : [],
+      holder: isSet(object.holder) ? globalThis.String(object.holder) : undefined,
+    };
+  },
+
+  toJSON(message: Receipt): unknown {
+    const obj: any = {};
+    if (message.ranges?.length) {
+      obj.ranges = message.ranges.map((e) => MessageRange.toJSON(e));
+    }
+    if (message.holder !== undefined) {
+      obj.holder = message.holder;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Receipt>): Receipt {
+    return Receipt.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Receipt>): Receipt {
+    const message = createBaseReceipt();
+    message.ranges = object.ranges?.map((e) => MessageRange.fromPartial(e)) || [];
+    message.holder = object.holder ?? undefined;
+    return message;
+  },
+};
+
+function createBaseMessageRange(): MessageRange {
+  return { origin: undefined, firstId: undefined, lastId: undefined, digest: undefined };
+}
+
+export const MessageRange: MessageFns<MessageRange> = {
+  encode(message: MessageRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== undefined) {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.firstId !== undefined) {
+      writer.uint32(16).uint32(message.firstId);
+    }
+    if (message.lastId !== undefined) {
+      writer.uint32(24).uint32(message.lastId);
+    }
+    if (message.digest !== undefined) {
+      if (BigInt.asUintN(64, message.digest) !== message.digest) {
+        throw new globalThis.Error("value provided for field message.digest of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.digest);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MessageRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMessageRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.firstId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lastId = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.digest = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MessageRange {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
+      firstId: isSet(object.firstId)
+        ? globalThis.Number(object.firstId)
+        : isSet(object.first_id)
+        ? globalThis.Number(object.first_id)
+        : undefined,
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : undefined,
+      digest: isSet(object.digest) ? BigInt(object.digest) : undefined,
+    };
+  },
+
+  toJSON(message: MessageRange): unknown {
+    const obj: any = {};
+    if (message.origin !== undefined) {
+      obj.origin = message.origin;
+    }
+    if (message.firstId !== undefined) {
+      obj.firstId = Math.round(message.firstId);
+    }
+    if (message.lastId !== undefined) {
+      obj.lastId = Math.round(message.lastId);
+    }
+    if (message.digest !== undefined) {
+      obj.digest = message.digest.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MessageRange>): MessageRange {
+    return MessageRange.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MessageRange>): MessageRange {
+    const message = createBaseMessageRange();
+    message.origin = object.origin ?? undefined;
+    message.firstId = object.firstId ?? undefined;
+    message.lastId = object.lastId ?? undefined;
+    message.digest = (object.digest !== undefined && object.digest !== null) ? BigInt(object.digest) : undefined;
     return message;
   },
 };

@@ -700,8 +700,10 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
   requestId: string;
 
   /**
-   * Optional. The number of nodes that must have the message before the call returns, counting this node and its direct
-   * peers. If 0 or 1, the call does not wait for peers. Larger values are valid only for rumors.
+   * Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
+   * node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
+   * memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
+   * rumors.
    *
    * @generated from field: uint32 min_replicas = 4;
    */

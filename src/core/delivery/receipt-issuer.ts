@@ -1,0 +1,57 @@
+// Confirms to a neighbor that this node has stored its messages (X27 in docs/reference/protocol.md). The neighbor
+// counts the receipts in replica-tracker.ts.
+//
+// Invariant: a receipt is sent only for messages that this node can still serve, and only after they are as durable as
+// the node's sync mode makes its own messages.
+
+import { fingerprint } from '../hashing/fingerprint.js';
+import type { MessageRange } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { NodeComponents } from './components.js';
+
+/** Answers the receipt requests of a node's neighbors. */
+export class ReceiptIssuer {
+  /** Number of receipts that are waiting for a disk write. */
+  private waitingCount = 0;
+
+  constructor(private readonly parts: NodeComponents) {}
+
+  /** Sends a receipt for those ranges that this node has stored. The neighbor repeats its request for the others. */
+  onRequest(requested: readonly MessageRange[], from: Peer): void {
+    const { context, peers, rumors, vector } = this.parts;
+    const { durable, next } = rumors.log;
+    if (peers.isUnvalidated(from)) return;
+    const ranges = requested.filter((range) => this.has(range));
+    if (ranges.length === 0) return;
+    const receipt = { ...vector.withEntries([]), receipt: { ranges, holder: context.name } };
+    if (durable === undefined || durable.persistedEnd >= next) return void context.outbox.send(receipt, from);
+    if (durable.full !== undefined || this.waitingCount >= MAX_WAITING_RECEIPTS)
+      return context.outbox.emit({ kind: 'dropped', reason: 'busy', from, bytes: 0 });
+    this.waitingCount++;
+    durable.whenPersisted(() => {
+      this.waitingCount--;
+      context.outbox.send(receipt, from);
+    });
+  }
+
+  /**
+   * Returns whether this node has all messages of a range. An origin's retained IDs are contiguous, so it is enough to
+   * compare both ends, unless messages between them were lost from a damaged log.
+   */
+  private has({ origin: name, firstId, lastId, digest }: MessageRange): boolean {
+    const origin = this.parts.rumors.find(name);
+    const [first, last] = [origin?.get(firstId), origin?.get(lastId)];
+    if (first === undefined || last === undefined) return false;
+    const lost = origin?.lostRange;
+    if (lost !== undefined && Math.max(lost.from, firstId + 1) < Math.min(lost.to, lastId)) return false;
+    return rangeDigest(first.text, last.text) === digest;
+  }
+}
+
+/** Returns the `MessageRange.digest` of a range, given the payloads of its first and last message. */
+export function rangeDigest(firstText: string, lastText: string): number {
+  return fingerprint(`${firstText}\0${lastText}`);
+}
+
+/** Maximum number of receipts that wait for the disk, which bounds the memory use while the disk is unresponsive. */
+const MAX_WAITING_RECEIPTS = 1_024;
