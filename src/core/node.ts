@@ -726,6 +726,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.settings = options.settings;
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
+    this.stalls = options.detectsStalls === false ? undefined : new StallDetector(this);
     this.peers = new Peers(
       this,
       options.settings,

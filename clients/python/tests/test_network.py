@@ -46,6 +46,13 @@ def test_default_strategy_is_tree(create_network: StartNetwork) -> None:
     assert network.add_node("plain", strategy="simple").info().strategy == "simple"
 
 
+def test_nodes_join_the_cluster_of_their_network(create_network: StartNetwork) -> None:
+    network = create_network("ring", cluster="red")
+    assert network.info().cluster == "red"
+    info = network.add_node("late").info()
+    assert (info.cluster, info.stalls) == ("red", [])
+
+
 def test_paused_node_rejects_calls_and_catches_up_after_resume(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
     assert network.pause("n2") == ["n2"]

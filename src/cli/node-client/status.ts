@@ -120,12 +120,12 @@ function formatSummary(status: NodeStatus): string {
     ],
     ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
     ['Peers', formatPeers(status)],
+    ['Routes', formatNumber(routeCount)],
+    ['Messages', formatNumber(messageCount)],
     [
       'Replication',
       info.stalls.length === 0 ? 'no stalls' : `stalled for ${formatCount(info.stalls.length, 'origin')}`,
     ],
-    ['Routes', formatNumber(routeCount)],
-    ['Messages', formatNumber(messageCount)],
   ];
   return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : escapeName(value)}\n`).join('');
 }
