@@ -62,7 +62,7 @@ import type {
   RestoredState,
 } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
-import { RumorStore, type WithheldOrigin } from './rumors/rumor-store.js';
+import { type OriginListener, RumorStore, type WithheldOrigin } from './rumors/rumor-store.js';
 import { SequenceRecovery } from './rumors/sequence-recovery.js';
 import { RumorSigner, type SigningOptions } from './rumors/signatures.js';
 import { LocalVersionVector } from './rumors/version-vector.js';
@@ -365,13 +365,20 @@ export class Node {
     const isKeyMissing = (origin: Origin): boolean =>
       chains !== undefined &&
       (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyStored(origin.name)));
-    return this.parts.rumors.listOriginsToPersist(isKeyMissing).map(({ name, storedNextId, nextHop }) => ({
+    return this.parts.rumors.listOriginsToPersist(isKeyMissing).map((origin) => this.describeOrigin(origin));
+  }
+
+  private describeOrigin(origin: Origin): RestoredOrigin {
+    const { name, storedNextId, nextHop } = origin;
+    const chains = this.signer?.chains;
+    return {
       name,
       nextId: storedNextId,
       nextHop,
       key: chains?.keyOf(name),
       nextHash: chains?.nextHashOf(name),
-    }));
+      publishedAt: this.parts.rumors.expiry?.publishedAt(origin),
+    };
   }
 
   /** Returns the peer's packet dialect. The dialect is `course` until a Status shows otherwise. */
@@ -447,26 +454,23 @@ export class Node {
     this.dissemination?.onPeerRemoved?.(peer, neighbor);
   }
 
-  /** Forgets an origin and frees its slot. Messages that are already in the log stay there. */
-  removeOrigin(name: string): void {
-    const origin = this.parts.rumors.find(name);
-    if (origin === undefined) return;
-    this.dissemination?.delivery.removeOrigin(origin);
-    this.dissemination?.onOriginRemoved?.(origin);
-    this.parts.rumors.remove(origin);
-  }
-
   /**
-   * Gives up on an origin's missing rumors below `nextId`, and records the gap in the log. The skipped rumors are never
-   * delivered, even if they arrive later. Does nothing if no such rumor is missing.
-   *
-   * @param from The peer whose packet led to the decision, if any.
+   * Replaces origins with tombstones and frees their slots. Their messages stay in the log. An origin's public key is
+   * kept with its tombstone, so that an eviction does not let another key take over the name.
    */
-  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer | undefined): void {
-    if (nextId <= origin.nextId) return;
-    this.parts.rumors.skip(origin, nextId, reason, from);
-    // Buffered rumors have not been verified. The verifier takes them from the buffer when their predecessor arrives.
-    if (this.signer === undefined) this.receiver.releaseBuffered(origin.name);
+  removeOrigins(names: readonly string[]): void {
+    const origins = names.flatMap((name) => this.parts.rumors.find(name) ?? []);
+    if (origins.length === 0) return;
+    const { durable } = this.log;
+    for (const origin of origins) {
+      this.dissemination?.delivery.removeOrigin(origin);
+      this.dissemination?.onOriginRemoved?.(origin);
+      durable?.persistOrigin?.({ ...this.describeOrigin(origin), nextHop: undefined, isRemoved: true });
+    }
+    for (const name of this.parts.rumors.remove(origins)) {
+      this.signer?.chains.remove(name);
+      durable?.forgetOrigin?.(name);
+    }
   }
 
   /** The reliable-delivery layer beneath the dissemination strategy. */
@@ -714,7 +718,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   constructor(
     options: NodeOptions,
     { capabilities = 0, takesAnyOrder = false }: DisseminationFactory,
-    listener: RemovalListener,
+    listener: RemovalListener & OriginListener,
   ) {
     this.name = options.name;
     this.now = options.now;
@@ -736,7 +740,15 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
       options.capabilitiesOf,
       options.cluster === undefined ? 0 : STANDARD_CAPABILITIES,
     );
-    this.rumors = new RumorStore(this, this.peers, memoryLimits(options.memory, options.settings), takesAnyOrder);
+    this.rumors = new RumorStore(
+      this,
+      this.peers,
+      memoryLimits(options.memory, options.settings),
+      takesAnyOrder,
+      listener,
+    );
+    const { originExpiry } = options.settings;
+    if (options.cluster !== undefined && originExpiry > 0) this.rumors.startExpiry(this, originExpiry);
     const { extensions, signatures } = options.settings;
     this.vector = new LocalVersionVector(
       this.rumors,

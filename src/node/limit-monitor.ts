@@ -12,8 +12,9 @@ import type { DiagnosticReporter } from './logging/logger.js';
 export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   datagramBytes: 'dropped a datagram that is too large',
   messageBytes: 'refused a message that is too long (TEXT_TOO_LONG)',
-  origins: 'ignoring messages from new origins because the node tracks too many',
-  discoveredPeerOrigins: 'ignoring new origins from a discovered peer; if you trust the peer, add it with -peers',
+  origins: 'delaying new origins; if the table of origins is full, the peer that introduced the most loses some',
+  discoveredPeerOrigins: 'delaying new origins from a discovered peer; if you trust the peer, add it with -peers',
+  clockSkewMs: 'received a message that was published in the future; synchronize the clocks of the cluster',
   bufferedRumors: 'evicted an out-of-order rumor, which a peer will send again',
   bufferedRumorBytes: 'dropped an out-of-order rumor, which a peer will send again',
   strategyMessageBytes: 'dropped a strategy message that is too large',

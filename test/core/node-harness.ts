@@ -19,12 +19,12 @@ export interface NodeHarnessOptions {
   readonly name?: string;
   readonly peers?: readonly Peer[];
   readonly simple?: boolean;
-  readonly cluster?: string;
+  readonly cluster?: string | undefined;
   readonly strategy?: DisseminationFactory;
   readonly seed?: number;
   readonly settings?: Partial<Record<SettingName, number>>;
   /** Memory budget of the node, in bytes. */
-  readonly memory?: number;
+  readonly memory?: number | undefined;
   readonly signing?: NodeOptions['signing'];
   readonly fileHost?: NodeOptions['fileHost'];
   readonly storage?: OpenedLog;

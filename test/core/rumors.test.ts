@@ -230,7 +230,7 @@ describe('origin limits', () => {
     const node = new NodeHarness({ peers: [a] });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.node.endIteration();
-    node.wait(2_000).takeSent();
+    node.wait(500).takeSent();
     for (let time = 0; time < 100; time++) node.receive(b, rumor('refused', 1, 'x')).wait(10);
     expect(node.takeStatuses().length).toBeLessThanOrEqual(2);
   });

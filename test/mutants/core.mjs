@@ -12,7 +12,12 @@ export const CORE = [
     'if (nextId > origin.nextId) this.ahead.push(origin.want);',
     'if (nextId > origin.nextId) return;',
   ],
-  ['status-comparison-ignores-unknown-origin', 'delivery/vector-comparison.ts', 'this.ahead.push(want(name, 1));', ';'],
+  [
+    'status-comparison-ignores-unknown-origin',
+    'delivery/vector-comparison.ts',
+    'this.ahead.push(want(name, rumors.nextIdOf(name)));',
+    ';',
+  ],
   [
     'unlisted-origin-is-not-repaired',
     'delivery/vector-comparison.ts',
@@ -153,8 +158,8 @@ export const CORE = [
   [
     'buffered-rumors-are-never-released',
     'rumors/rumor-store.ts',
-    'this.accept(origin, due.rumor, due.from);\n    if (this.spreadsOutOfOrder)',
-    '    return undefined;\n    if (this.spreadsOutOfOrder)',
+    'this.accept(origin, due.rumor, due.from);\n    this.onUnbuffered',
+    '    return undefined;\n    this.onUnbuffered',
   ],
   [
     'route-rumors-enter-log',

@@ -5,7 +5,7 @@
 // that support bundles, the Status may list only the affected origins instead of the full version vector.
 
 import type { Session } from '../peers/session.js';
-import { Capability, type Rumor, type Want, want } from '../protocol/packet.js';
+import { Capability, DECLINED_ID, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
@@ -81,7 +81,12 @@ export class Acknowledgments implements Timer {
       else origins.add(origin);
     }
     if (peers.hasCapability(peer, Capability.bundles)) this.acknowledgeExtended(session, origins, unknown);
-    else if (this.mayAcknowledge(session, unknown.filter(isRejected).length === unacknowledged.length))
+    else if (
+      this.mayAcknowledge(
+        session,
+        unknown.filter((rumor) => this.nextIdFor(rumor) !== 1).length === unacknowledged.length,
+      )
+    )
       context.outbox.send(fullStatusFor(this.parts, peer, [...origins]), peer);
     session.unacknowledged = [];
     session.hasNewRumor = false;
@@ -123,24 +128,28 @@ export class Acknowledgments implements Timer {
    */
   private acknowledgeExtended({ peer }: Session, origins: Set<Origin>, unknown: readonly Rumor[]): void {
     const { context, rumors, vector } = this.parts;
-    if (!this.sender.isLoaded && unknown.length === 0) {
+    if (
+      !this.sender.isLoaded &&
+      unknown.length === 0 &&
+      !(rumors.expiry && [...origins].some(({ isStale }) => isStale))
+    ) {
       if (vector.fits(MAX_CHEAP_STATUS_BYTES)) return void context.outbox.send(vector.all(), peer);
       for (const origin of rumors.recentOrigins(context.now - RECENT_CHANGE_WINDOW_MS)) origins.add(origin);
     }
     const wants: Want[] = Array.from(origins, (origin) => origin.want);
-    // A rejected rumor is reported as received, so that the peer does not retransmit it.
-    for (const rumor of unknown) wants.push(want(rumor.origin, isRejected(rumor) ? 2 : 1));
+    for (const rumor of unknown) wants.push(want(rumor.origin, this.nextIdFor(rumor)));
     for (let from = 0; from < wants.length; from += MAX_STATUS_ENTRIES)
       context.outbox.send(vector.withEntries(wants.slice(from, from + MAX_STATUS_ENTRIES)), peer);
   }
-}
 
-/**
- * Returns whether a rumor of an unknown origin was rejected because the origin table is full. The first rumor of an
- * origin would otherwise have added the origin.
- */
-function isRejected({ id }: Rumor): boolean {
-  return id === 1;
+  /**
+   * Returns the next ID with which to acknowledge a rumor of an unknown origin. A first rumor that has not added its
+   * origin was rejected for lack of a slot. It is reported as received, so that the peer does not retransmit it.
+   */
+  private nextIdFor({ origin, id }: Rumor): number {
+    if (this.parts.rumors.declines(origin, id + 1)) return DECLINED_ID;
+    return id === 1 ? 2 : 1;
+  }
 }
 
 /**

@@ -16,6 +16,7 @@ import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
+import { DeclinedOrigins } from './declined-origins.js';
 import { ImpliedRangeFetcher } from './implied-range-fetcher.js';
 import { type DeliveryListener, Sender } from './sender.js';
 import { fullStatusFor, probeUnvalidatedPeer } from './statuses.js';
@@ -43,6 +44,7 @@ export class Delivery {
   private unlisted: UnlistedOrigins | undefined;
   /** Created when a peer first needs route rumors that a signed rumor skipped. */
   fetcher: ImpliedRangeFetcher | undefined;
+  private declined: DeclinedOrigins | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -148,7 +150,8 @@ export class Delivery {
   }
 
   /** Discards the outstanding rumors and acknowledgments of a removed neighbor. */
-  removeNeighbor({ session }: Neighbor): void {
+  removeNeighbor({ peer, session }: Neighbor): void {
+    this.declined?.removePeer(peer);
     if (session === undefined) return;
     session.unacknowledged = [];
     this.sender.close(session);
@@ -194,6 +197,7 @@ export class Delivery {
     const comparison = this.compare(status, peer);
     if (comparison.implied !== undefined)
       for (const origin of comparison.implied) (this.fetcher ??= new ImpliedRangeFetcher(this.parts)).fetch(origin);
+    if (comparison.declined !== undefined) for (const origin of comparison.declined) this.onDeclined(origin, neighbor);
     if (neighbor.session === undefined && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
     const acknowledged = neighbor.session === undefined ? [] : this.takeAcknowledged(neighbor.session, comparison);
     const session = this.sender.open(peer) as Session;
@@ -210,7 +214,20 @@ export class Delivery {
     const unlisted = isExpensive
       ? (this.unlisted ??= new UnlistedOrigins(this.parts)).choose(status.scope, from)
       : undefined;
-    return new VectorComparison(this.parts, status, from, unlisted);
+    return new VectorComparison(this.parts, status, from, unlisted, this.declined);
+  }
+
+  /**
+   * Stops sending an origin that the peer has declined. The peer may have judged the origin by its old rumors, so it
+   * receives the newest rumor, unless that rumor was among the declined ones.
+   */
+  private onDeclined(origin: Origin, { peer, session }: Neighbor): void {
+    const last = session?.transfers.get(origin)?.inFlight.at(-1)?.rumor;
+    session?.removeOrigin(origin);
+    if (!this.parts.peers.isUnvalidated(peer))
+      (this.declined ??= new DeclinedOrigins(this.parts.context)).add(peer, origin);
+    const newest = origin.get(origin.nextId - 1);
+    if (last !== undefined && newest !== undefined && last.id < newest.id) this.sendImmediately(newest, peer);
   }
 
   /**

@@ -3,11 +3,12 @@
 
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
+import { Capability, DECLINED_ID, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
+import type { DeclinedOrigins } from './declined-origins.js';
 import { endOfSendableRange } from './statuses.js';
 
 /** An origin on which a peer is behind, and the first ID that the peer is missing. */
@@ -32,6 +33,8 @@ export class VectorComparison {
   readonly ahead: Want[] = [];
   /** The origins for which the peer is missing route rumors that this node has not received (`Origin.impliedRange`). */
   implied: Origin[] | undefined;
+  /** The origins that the Status declines, if any. */
+  declined: Set<Origin> | undefined;
   /** Whether only a sample of the origins that the Status omits was compared, to save CPU time. */
   readonly isSampled: boolean;
 
@@ -41,14 +44,17 @@ export class VectorComparison {
     readonly status: Status,
     private readonly from: Peer,
     unlisted: Unlisted | undefined,
+    declinedEarlier: DeclinedOrigins | undefined,
   ) {
     const { origins } = parts.rumors;
     this.isSampled = unlisted?.isAll === false;
     for (const entry of status.want) this.compareListed(entry);
     this.unlistedFrom = this.behind.length;
     if (status.scope.kind === 'listed' || this.listed.length === origins.length) return;
-    for (const origin of unlisted?.origins ?? origins)
-      if (this.nextIds[origin.slot] === undefined && isWithin(status.scope, origin.name)) this.addBehind(origin, 1);
+    for (const origin of unlisted?.origins ?? origins) {
+      if (this.nextIds[origin.slot] !== undefined || origin.isStale || declinedEarlier?.has(from, origin)) continue;
+      if (isWithin(status.scope, origin.name)) this.addBehind(origin, 1);
+    }
   }
 
   /** Whether the comparison found no missing rumors on either side. */
@@ -56,16 +62,21 @@ export class VectorComparison {
     return this.behind.length === 0 && this.ahead.length === 0;
   }
 
+  private get mayDecline(): boolean {
+    return this.status.scope.kind === 'listed' && this.parts.peers.hasCapability(this.from, Capability.bundles);
+  }
+
   /** Compares one entry of the Status. If an origin is listed several times, its first entry applies. */
   private compareListed({ identifier: name, nextId }: Want): void {
     const { rumors } = this.parts;
     const origin = rumors.find(name);
     if (origin === undefined) {
-      if (nextId > 1 && rumors.hasOriginQuota(this.from) && utf8Length(name) <= LIMITS.nameBytes)
-        this.ahead.push(want(name, 1));
+      if (utf8Length(name) <= LIMITS.nameBytes && rumors.wantsOrigin(name, nextId, this.from))
+        this.ahead.push(want(name, rumors.nextIdOf(name)));
       return;
     }
     if (this.nextIds[origin.slot] !== undefined) return;
+    if (nextId === DECLINED_ID && this.mayDecline) return void (this.declined ??= new Set()).add(origin);
     this.nextIds[origin.slot] = nextId;
     this.listed.push(origin);
     if (nextId > origin.nextId) this.ahead.push(origin.want);

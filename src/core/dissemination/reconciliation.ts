@@ -229,9 +229,9 @@ export class VectorFingerprinter {
   }
 }
 
-/** Hashes one version vector entry. An origin without rumors hashes to 0 because it does not appear in the vector. */
-function hashOf({ name, nextId }: Origin, salt: number): number {
-  return nextId > 1 ? fingerprint(name, salt, salt ^ nextId) : 0;
+/** Hashes one version vector entry. An origin that does not appear in the vector hashes to 0. */
+function hashOf({ name, nextId, isAdvertised }: Origin, salt: number): number {
+  return isAdvertised ? fingerprint(name, salt, salt ^ nextId) : 0;
 }
 
 /**

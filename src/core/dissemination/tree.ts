@@ -268,7 +268,8 @@ export class Tree implements Dissemination, StatusPolicy {
   /** Starts the graft timer if a neighbor has rumors of an origin at or above this node's next ID. */
   private recordHolder(origin: string, localNextId: number, holder: RumorHolder): void {
     const { rumors, settings } = this.parts;
-    const isMissing = holder.nextId > localNextId && (localNextId > 1 || rumors.hasOriginQuota(holder.peer));
+    const { nextId, peer } = holder;
+    const isMissing = nextId > localNextId && (localNextId > 1 || rumors.wantsOrigin(origin, nextId, peer));
     if (isMissing) this.missing.add(origin, holder, localNextId === 1 ? 0 : settings.treeGraftTimeout);
   }
 

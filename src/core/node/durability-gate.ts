@@ -10,7 +10,7 @@ import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { PeersterError } from '../protocol/errors.js';
 import type { Packet, Status } from '../protocol/packet.js';
-import type { DurableLog, IdRange, LogEntry } from '../rumors/log.js';
+import type { DurableLog, IdRange, LogEntry, RestoredOrigin } from '../rumors/log.js';
 
 interface DelayedPacket {
   readonly packet: Packet;
@@ -60,6 +60,14 @@ export class DurabilityGate implements DurableLog {
 
   persistImpliedRange(origin: string, range: IdRange): void {
     this.log.persistImpliedRange(origin, range);
+  }
+
+  persistOrigin(origin: RestoredOrigin): void {
+    this.log.persistOrigin?.(origin);
+  }
+
+  forgetOrigin(name: string): void {
+    this.log.forgetOrigin?.(name);
   }
 
   send(packet: Packet, to: Peer): void {

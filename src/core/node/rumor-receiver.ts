@@ -40,6 +40,11 @@ export class RumorReceiver {
   }
 
   receive(received: Rumor, from: Peer): void {
+    const reason = this.parts.rumors.screen(received, from);
+    if (reason !== undefined) {
+      this.node.strategy.delivery.acknowledge(received, from, false);
+      return this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
+    }
     if (this.signedRumors === undefined && hasSignature(received)) this.recordSignature(received, from);
     const unchecked = this.signedRumors === undefined ? received : this.signedRumors.receive(received, from);
     if (unchecked !== undefined) this.handle(unchecked, from);

@@ -31,6 +31,7 @@ export const DROP_REASONS = [
   'forged',
   'forked',
   'loop',
+  'expired',
   'wrong-cluster',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];

@@ -26,6 +26,11 @@ export const LIMITS = {
    */
   discoveredPeerOrigins: 16_384,
   /**
+   * Maximum time by which a publication time may be ahead of the node's clock without a warning, in milliseconds. Any
+   * time in the future counts as the time of arrival.
+   */
+  clockSkewMs: 600_000,
+  /**
    * Maximum number of out-of-order rumors that a node buffers, across all origins. The oldest rumor is evicted first.
    */
   bufferedRumors: 4_096,

@@ -497,3 +497,6 @@ export function hasSignature({ raw }: Pick<Rumor, 'raw'>): boolean {
   // The two-byte tag of field 21 and the length precede the 64 bytes of the signature.
   return raw?.at(-67) === 0xaa && raw.at(-66) === 0x01 && raw.at(-65) === 64;
 }
+
+/** The next ID with which a partial Status declines an origin that its sender has evicted or considers expired. */
+export const DECLINED_ID = 0;

@@ -282,6 +282,17 @@ export const SETTING_DEFINITIONS = {
     min: 1,
     max: 4_294_967_295,
   },
+  originExpiry: {
+    unit: 'ms',
+    description:
+      'Age after which an origin expires in a cluster, measured from the publication of its newest rumor. ' +
+      'An expired origin is no longer offered to peers, and is removed once none of its messages is retained. ' +
+      'Use the same value on all nodes, well above the longest outage and the difference between their clocks. ' +
+      'Set to 0 to disable expiry.',
+    default: 604_800_000,
+    min: 0,
+    max: 315_360_000_000,
+  },
   returnRouteTimeout: {
     unit: 'ms',
     description:

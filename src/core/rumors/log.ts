@@ -247,6 +247,10 @@ export interface DurableLog {
    * node never received them (see `Origin.impliedRange`).
    */
   persistImpliedRange(origin: string, range: IdRange): void;
+  /** Persists the state of an origin that has just been removed, or has been added again. */
+  persistOrigin?(origin: RestoredOrigin): void;
+  /** Deletes everything that is stored about a removed origin, except for its messages. */
+  forgetOrigin?(name: string): void;
 }
 
 /** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
@@ -309,7 +313,7 @@ export interface RestoredState {
   readonly nextIds: ReadonlyMap<string, number>;
   readonly entries: RestoredEntries;
   /** Per-origin state that the log entries do not contain, such as routes and keys. */
-  readonly origins: Iterable<RestoredOrigin>;
+  readonly origins: readonly RestoredOrigin[];
   /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
   /**
@@ -353,6 +357,10 @@ export interface RestoredOrigin {
    * (see `Origin.impliedRange`).
    */
   readonly impliedRange?: IdRange | undefined;
+  /** Publication time of the origin's newest rumor, in Unix milliseconds. Known only in a cluster. */
+  readonly publishedAt?: number | undefined;
+  /** Whether the origin was evicted or has expired, so that only its tombstone is restored. */
+  readonly isRemoved?: boolean | undefined;
 }
 
 /** Reads restored entries from storage. */

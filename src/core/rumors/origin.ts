@@ -53,6 +53,8 @@ export class Origin {
    * node does not verify signatures.
    */
   isSigned = false;
+  /** Whether the newest rumor is so old that the version vector omits the origin (see origin-expiry.ts). */
+  isStale = false;
   private rumors: Rumor[] = [];
   /** The messages from before the last restart, which stay on disk. */
   private restored: RestoredMessages | undefined;
@@ -70,6 +72,16 @@ export class Origin {
      */
     readonly slot: number,
   ) {}
+
+  /** Whether the origin appears in the full version vector. */
+  get isAdvertised(): boolean {
+    return this.nextId > 1 && !this.isStale;
+  }
+
+  /** Whether the log contains a message of this origin. */
+  get hasMessages(): boolean {
+    return this.nextMessageId > this.firstRetainedId;
+  }
 
   /** This origin's version vector entry. The same object is returned until `nextId` changes. */
   get want(): Want {

@@ -28,6 +28,9 @@ import {
   type RestoredState,
 } from './log.js';
 import { Origin } from './origin.js';
+import { OriginExpiry } from './origin-expiry.js';
+import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
+import { Tombstones } from './tombstones.js';
 
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
 export class RumorStore {
@@ -55,20 +58,21 @@ export class RumorStore {
   private earlyBytes = 0;
   private messageLog: MessageLog | undefined;
   private sortedCache: readonly Origin[] | undefined;
-  /**
-   * Number of origins that were first learned from each peer. The map is created when the origin table is half full,
-   * because the per-peer quotas have no effect before that.
-   */
-  private countByIntroducer: Map<Peer, number> | undefined;
   /** Number of origins that were first learned from a discovered peer. */
-  private countByDiscoveredPeers = 0;
+  countByDiscoveredPeers = 0;
+  /** Created when the origin table is half full, because the per-peer quotas have no effect before that. */
+  private quota: OriginQuota | undefined;
+  private tombstones: Tombstones | undefined;
+  /** Set only in a cluster. */
+  expiry: OriginExpiry | undefined;
 
   constructor(
     private readonly context: Context,
-    private readonly peers: TrustedPeers,
+    private readonly peers: Introducers,
     private readonly limits: MemoryLimits,
     /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
     readonly spreadsOutOfOrder: boolean,
+    readonly listener: OriginListener,
   ) {}
 
   find(name: string): Origin | undefined {
@@ -90,16 +94,9 @@ export class RumorStore {
   }
 
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
-  restore({ nextIds, entries, origins, losses }: RestoredState, durable: DurableLog): void {
-    for (const [name, nextId] of nextIds) this.restoreOrigin(name, undefined).skipTo(nextId);
-    for (const [name, nextId] of entries.gapEnds) this.restoreOrigin(name, undefined).skipTo(nextId);
-    for (const [name, messages] of entries.messagesByOrigin) this.restoreMessages(name, messages);
-    for (const { name, nextId, nextHop, impliedRange } of origins) {
-      const origin = this.restoreOrigin(name, nextHop);
-      origin.continueAt(nextId, nextHop);
-      if (impliedRange !== undefined)
-        origin.impliedRange = impliedRange.from < impliedRange.to ? impliedRange : undefined;
-    }
+  restore(restored: RestoredState, durable: DurableLog): void {
+    const { entries, losses } = restored;
+    this.restoreOrigins(restored);
     this.losses = losses;
     for (const origin of this.origins)
       if (losses === 'all' || (losses === 'own' && origin.name === this.context.origin)) origin.markLost();
@@ -179,7 +176,7 @@ export class RumorStore {
     const { name, nextId: firstId } = origin;
     const { outbox } = this.context;
     const lastId = nextId - 1;
-    for (const dropped of this.reorderBuffer?.removeOrigin(name, nextId) ?? []) this.onUnbuffered(origin, dropped);
+    for (const dropped of this.reorderBuffer?.removeBelow(name, nextId) ?? []) this.onUnbuffered(origin, dropped);
     origin.skipTo(nextId);
     this.version++;
     this.log.append({ ...this.entryOf(rumor(name, lastId, reason), from), kind: 'gap', firstId });
@@ -194,58 +191,110 @@ export class RumorStore {
     return this.receiveNext(origin, rumor, from);
   }
 
+  /**
+   * Decides whether a rumor of an unknown origin may proceed to verification. Returns undefined if it may, and the
+   * reason to drop it otherwise. A rumor that continues a removed origin adds that origin again.
+   */
+  screen(rumor: Rumor, from: Peer): DropReason | undefined {
+    const { tombstones, expiry } = this;
+    if ((tombstones === undefined && expiry === undefined) || this.find(rumor.origin) !== undefined) return undefined;
+    const nextId = tombstones?.nextIdOf(rumor.origin);
+    if (nextId !== undefined && rumor.id < nextId) return 'duplicate';
+    if (expiry?.refuses(rumor)) return 'expired';
+    return nextId === undefined || this.getOrAddOrigin(rumor.origin, from) !== undefined ? undefined : 'origins-full';
+  }
+
+  /** Returns the ID of the next rumor that this node would accept from an origin, even if the origin was removed. */
+  nextIdOf(name: string): number {
+    return this.find(name)?.nextId ?? this.tombstones?.nextIdOf(name) ?? 1;
+  }
+
+  /** Returns whether the rumors of an unknown origin below `nextId` were all accepted earlier or are too old. */
+  declines(name: string, nextId: number): boolean {
+    return nextId <= Math.max(this.tombstones?.nextIdOf(name) ?? 1, this.expiry?.refusedEnd(name) ?? 0);
+  }
+
+  /** Returns whether to request an unknown origin from a peer whose next ID for that origin is `nextId`. */
+  wantsOrigin(name: string, nextId: number, from: Peer): boolean {
+    return !this.declines(name, nextId) && this.hasOriginQuota(from);
+  }
+
   /** Returns the origin with this name, adding it if necessary. Returns undefined if `from` has exhausted its quota. */
   getOrAddOrigin(name: string, from: Peer): Origin | undefined {
     const existing = this.find(name);
     if (existing !== undefined || !this.hasOriginQuota(from)) return existing;
-    return this.admit(name, from, this.peers.isTrusted(from));
+    const nextId = this.tombstones?.nextIdOf(name);
+    const origin = this.admit(name, from, this.peers.isTrusted(from));
+    if (nextId === undefined) return origin;
+    origin.skipTo(nextId);
+    this.version++;
+    this.tombstones?.delete(name);
+    this.log.durable?.persistOrigin?.({ name, nextId, nextHop: from });
+    return origin;
   }
 
-  /**
-   * Returns whether a peer may introduce another origin.
-   *
-   * A peer may introduce as many origins as there are free slots (the dynamic threshold of Choudhury and Hahne 1998,
-   * with α = 1). A peer that forges names can therefore fill at most half of the table, which leaves space for other
-   * peers. Discovered peers share a smaller pool under the same rule, so that their forged names cannot exhaust the
-   * quota that honest nodes grant each other.
-   */
-  hasOriginQuota(from: Peer): boolean {
+  /** Returns whether a peer may introduce another origin now. If not, `OriginQuota` soon frees some slots. */
+  private hasOriginQuota(from: Peer): boolean {
+    const { limits, origins, countByDiscoveredPeers } = this;
     const isTrusted = this.peers.isTrusted(from);
     const free = Math.min(
-      this.limits.origins - this.origins.length,
-      isTrusted ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByDiscoveredPeers,
+      limits.origins - origins.length,
+      isTrusted ? limits.origins : discoveredPoolSize(limits.origins) - countByDiscoveredPeers,
     );
-    if ((isTrusted ? this.origins.length : this.countByDiscoveredPeers) < free) return true;
-    this.countByIntroducer ??= countByPeer(this.origins);
-    if ((this.countByIntroducer.get(from) ?? 0) < free) return true;
-    this.context.outbox.onLimit?.(isTrusted ? 'origins' : 'discoveredPeerOrigins');
-    return false;
+    if ((isTrusted ? origins.length : countByDiscoveredPeers) < free) return true;
+    this.quota ??= new OriginQuota(this.context, this.peers, this, limits.origins);
+    return this.quota.allows(from, free);
   }
 
   private admit(name: string, from: Peer | undefined, isTrusted: boolean): Origin {
     if (!isTrusted) this.countByDiscoveredPeers++;
-    if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
+    this.quota?.charge(from);
     const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length);
     this.origins = append(this.origins, origin);
+    this.expiry?.onAdded(origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > MAX_LINEAR_SEARCH_ORIGINS)
       this.byName = new Map(this.origins.map((each) => [each.name, each]));
     return origin;
   }
 
-  /** Removes an origin from the table. The caller must first discard all state that is stored under its slot. */
-  remove(origin: Origin): void {
-    const { introducedBy } = origin;
-    this.origins = this.origins.filter((each) => each !== origin);
-    this.sortedCache = this.sortedCache?.filter((each) => each !== origin);
-    this.byName?.delete(origin.name);
-    (this.freeSlots ??= []).push(origin.slot);
-    this.reorderBuffer?.removeOrigin(origin.name);
-    this.earlyBytes -= origin.earlyBytes;
+  /**
+   * Replaces origins with tombstones. The caller must first discard all state that is stored under their slots.
+   *
+   * @returns The names of the origins whose tombstones were deleted to make room.
+   */
+  remove(origins: readonly Origin[]): readonly string[] {
+    const names = new Set(origins.map(({ name }) => name));
+    this.origins = this.origins.filter(({ name }) => !names.has(name));
+    this.sortedCache = this.sortedCache?.filter(({ name }) => !names.has(name));
+    this.reorderBuffer?.removeOrigins(names);
     this.version++;
-    if (introducedBy === undefined) return;
-    if (!this.peers.isTrusted(introducedBy)) this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
-    this.countByIntroducer?.set(introducedBy, (this.countByIntroducer.get(introducedBy) ?? 1) - 1);
+    for (const origin of origins) {
+      const { name, nextId, slot, introducedBy } = origin;
+      this.byName?.delete(name);
+      (this.freeSlots ??= []).push(slot);
+      this.earlyBytes -= origin.earlyBytes;
+      this.expiry?.onRemoved(origin);
+      this.addTombstone(name, nextId, origin.hasMessages ? this.log.next : 0);
+      if (introducedBy !== undefined && !this.peers.isTrusted(introducedBy))
+        this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
+    }
+    return this.tombstones?.trim(this.log.oldest) ?? [];
+  }
+
+  private addTombstone(name: string, nextId: number, logEnd: number): void {
+    this.tombstones ??= new Tombstones(TOMBSTONES_PER_ORIGIN * this.limits.origins);
+    this.tombstones.add(name, nextId, logEnd);
+  }
+
+  /** Starts expiring origins whose newest rumor is older than `maxAgeMs`. Must be called before `restore`. */
+  startExpiry(context: Context & { readonly wallTime: number }, maxAgeMs: number): void {
+    this.expiry = new OriginExpiry(context, this, maxAgeMs, this.limits.origins);
+  }
+
+  /** Returns whether this node can still send a message of the origin to a peer. */
+  retainsMessagesOf(origin: Origin): boolean {
+    return origin.hasMessages;
   }
 
   /** Accepts and returns an origin's next rumor if it is in the reorder buffer. Otherwise, returns undefined. */
@@ -334,12 +383,37 @@ export class RumorStore {
     if (kind === 'rumor') this.find(origin)?.evictThrough(id);
   }
 
+  /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
+  private restoreOrigins({ nextIds, entries, origins }: RestoredState): void {
+    const nextHops = new Map<string, Peer | undefined>();
+    for (const { name, nextId, nextHop, isRemoved } of origins) {
+      if (isRemoved) this.addTombstone(name, nextId, entries.messagesByOrigin.has(name) ? entries.end : 0);
+      if (nextHop !== undefined) nextHops.set(name, nextHop);
+    }
+    const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
+    for (const [name, nextId] of [...nextIds, ...entries.gapEnds]) {
+      if (!isLive(name)) continue;
+      const [first] = entries.messagesByOrigin.get(name)?.firstAndLast ?? [];
+      this.restoreOrigin(name, first === undefined ? nextHops.get(name) : first.receivedFrom).skipTo(nextId);
+    }
+    for (const [name, messages] of entries.messagesByOrigin) if (isLive(name)) this.restoreMessages(name, messages);
+    for (const { name, nextId, nextHop, impliedRange, publishedAt } of origins) {
+      if (!isLive(name)) continue;
+      const origin = this.restoreOrigin(name, nextHop);
+      origin.continueAt(nextId, nextHop);
+      if (impliedRange !== undefined)
+        origin.impliedRange = impliedRange.from < impliedRange.to ? impliedRange : undefined;
+      this.expiry?.record(origin, publishedAt);
+    }
+  }
+
   private restoreMessages(name: string, messages: RestoredMessages): void {
     const [first, last] = messages.firstAndLast;
     const nextHop = name === this.context.origin ? undefined : last.receivedFrom;
     const origin = this.restoreOrigin(name, first.receivedFrom);
     origin.restore(messages, nextHop);
     origin.isSigned = hasSignature(first);
+    this.expiry?.record(origin, last.cluster?.publishedAt);
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
@@ -414,6 +488,7 @@ export class RumorStore {
 
   private accept(origin: Origin, rumor: Rumor, from: Peer | undefined): void {
     origin.append(rumor);
+    this.expiry?.record(origin, rumor.cluster?.publishedAt);
     this.version++;
     if (rumor.text !== '') this.record(rumor, from);
     else if (origin.name === this.context.origin)
@@ -441,9 +516,9 @@ export interface WithheldOrigin {
   readonly peer: Peer;
 }
 
-/** Identifies the trusted peers, which are the configured peers or, if none are configured, all peers. */
-interface TrustedPeers {
-  isTrusted(peer: Peer): boolean;
+/** Removes origins from the store and from all other components of the node. */
+export interface OriginListener {
+  removeOrigins(names: readonly string[]): void;
 }
 
 /**
@@ -478,12 +553,11 @@ const MAX_LINEAR_SEARCH_ORIGINS = 4;
  */
 const RECENT_ENTRIES = 64;
 
-function countByPeer(origins: readonly Origin[]): Map<Peer, number> {
-  const counts = new Map<Peer, number>();
-  for (const { introducedBy } of origins)
-    if (introducedBy !== undefined) counts.set(introducedBy, (counts.get(introducedBy) ?? 0) + 1);
-  return counts;
-}
+/**
+ * Number of tombstones per slot of the origin table. Two full nodes with no origin in common need one tombstone per slot
+ * to stop fetching each other's origins.
+ */
+const TOMBSTONES_PER_ORIGIN = 2;
 
 function byName(a: Origin, b: Origin): number {
   return a.name < b.name ? -1 : 1;
@@ -558,7 +632,7 @@ export class ReorderBuffer {
   }
 
   /** Removes and returns an origin's rumors whose IDs are below `end`. */
-  removeOrigin(origin: string, end = Number.POSITIVE_INFINITY): Rumor[] {
+  removeBelow(origin: string, end: number): Rumor[] {
     const removed: Rumor[] = [];
     for (const [key, { rumor }] of this.rumors) {
       if (rumor.origin !== origin || rumor.id >= end) continue;
@@ -566,6 +640,10 @@ export class ReorderBuffer {
       removed.push(rumor);
     }
     return removed;
+  }
+
+  removeOrigins(names: ReadonlySet<string>): void {
+    for (const [key, { rumor }] of this.rumors) if (names.has(rumor.origin)) this.remove(key);
   }
 
   private remove(key: string): BufferedRumor | undefined {

@@ -247,6 +247,11 @@ export class SignatureChains {
       });
   }
 
+  /** Forgets an origin's public key and hash chain. */
+  remove(name: string): void {
+    this.chains.delete(name);
+  }
+
   /** Rebuilds the head of an origin's hash chain from the stored rumors. */
   resume(origin: Origin): void {
     const last = origin.lastMessage;

@@ -119,7 +119,7 @@ export class LocalVersionVector {
     let bytesLeft = bytes;
     const add = (origin: Origin): void => {
       const entry = wantOf(origin);
-      if (entry.nextId <= 1) return;
+      if (entry.nextId <= 1 || (origin.isStale && !listed.has(origin))) return;
       bytesLeft -= sizeOfWant(entry);
       if (bytesLeft >= 0) wants.push(entry);
     };
@@ -189,16 +189,16 @@ function getFullStatus({ origins, version }: RumorStore, capabilities: number): 
 
 /**
  * Returns whether `wants` contains exactly the current version vector entries of `origins`, compared by identity.
- * Origins without rumors are ignored.
+ * Origins that are not advertised are ignored.
  */
 function hasExactlyWantsOf(wants: readonly Want[], origins: readonly Origin[]): boolean {
   let listed = 0;
-  for (const origin of origins) if (origin.nextId > 1 && wants[listed++] !== origin.want) return false;
+  for (const origin of origins) if (origin.isAdvertised && wants[listed++] !== origin.want) return false;
   return listed === wants.length;
 }
 
 function listWants(origins: readonly Origin[]): Want[] {
-  return origins.filter(({ nextId }) => nextId > 1).map(({ want }) => want);
+  return origins.filter(({ isAdvertised }) => isAdvertised).map(({ want }) => want);
 }
 
 /** Returns the index of the first origin whose name is greater than `name`. The origins must be sorted by name. */

@@ -12,7 +12,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredState } from '../../core/rumors/log.js';
+import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
 import { readRumorSignature } from '../../wire/rumor-signatures.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
 import type { LogDisk, LogProgress, SyncMode } from './log/log-disk.js';
@@ -188,6 +188,16 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   persistImpliedRange(origin: string, range: IdRange): void {
     this.store.setMetadata(SKIPPED_ROUTE_RUMORS_KEY_PREFIX + origin, JSON.stringify(range));
+  }
+
+  persistOrigin(origin: RestoredOrigin): void {
+    this.peerStore.recordOrigin(origin);
+  }
+
+  forgetOrigin(name: string): void {
+    this.peerStore.forgetOrigin(name);
+    this.store.setMetadata(SKIPPED_ROUTE_RUMORS_KEY_PREFIX + name, undefined);
+    this.store.forgetOrigin(name);
   }
 
   /**

@@ -45,9 +45,15 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   // Record that messages were lost, so that the node keeps requesting them after another restart.
   store.setMetadata(DATA_LOSS_SCOPE_KEY, losses);
   const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
-  const { nextIds, entries } = restorer;
+  const { entries } = restorer;
+  // The first segment that was read may list origins that have been forgotten since.
+  const current = store.nextIds;
+  const nextIds = new Map(
+    [...restorer.nextIds].filter(([origin]) => current.has(origin) || entries.messagesByOrigin.has(origin)),
+  );
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
-  for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });
+  for (const [origin, nextId] of restorer.routeIds)
+    if (current.has(origin)) origins.push({ name: origin, nextId, nextHop: undefined });
   for (const [key, value] of store.metadata)
     if (key.startsWith(SKIPPED_ROUTE_RUMORS_KEY_PREFIX))
       origins.push({

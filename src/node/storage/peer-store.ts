@@ -19,6 +19,8 @@ export const DATA_LOSS_SCOPE_KEY = 'losses';
  * the node can fetch those route rumors again after a restart.
  */
 const MIN_RECORDED_ID_ADVANCE = 256;
+/** Minimum increase in an origin's publication time that is saved to the log, as a fraction of `originExpiry`. */
+const MIN_RECORDED_AGE_FRACTION = 1 / 16;
 
 /** These values are part of the on-disk log format, which is why `learnt` keeps its British spelling. */
 type PeerKind = 'configured' | 'learnt';
@@ -33,6 +35,9 @@ interface StoredOrigin {
   readonly key: string;
   /** The expected hash of the origin's next rumor in hexadecimal, or an empty string if the hash is unknown. */
   readonly nextHash: string;
+  /** Publication time of the origin's newest rumor in Unix milliseconds, or 0 if it is unknown. */
+  readonly publishedAt: number;
+  readonly isRemoved: boolean;
 }
 
 /**
@@ -73,12 +78,14 @@ export class PeerStore {
   }
 
   listOrigins(peerOf: (address: string) => Peer): RestoredOrigin[] {
-    return Array.from(this.origins, ([name, { nextId, nextHop, key, nextHash }]) => ({
+    return Array.from(this.origins, ([name, { nextId, nextHop, key, nextHash, publishedAt, isRemoved }]) => ({
       name,
       nextId,
       nextHop: nextHop === '' ? undefined : peerOf(nextHop),
       key: fromHex(key),
       nextHash: fromHex(nextHash),
+      publishedAt: publishedAt || undefined,
+      isRemoved,
     }));
   }
 
@@ -94,7 +101,13 @@ export class PeerStore {
     this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.losses);
     const isKeyStored = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
     for (const origin of node.listOriginsBeyondLog(isKeyStored))
-      this.recordOrigin(origin, isLast ? 1 : MIN_RECORDED_ID_ADVANCE);
+      if (isLast) this.recordOrigin(origin);
+      else this.recordOrigin(origin, MIN_RECORDED_ID_ADVANCE, node.settings.originExpiry * MIN_RECORDED_AGE_FRACTION);
+  }
+
+  forgetOrigin(name: string): void {
+    this.origins.delete(name);
+    this.store.setMetadata(ORIGIN_PREFIX + name, undefined);
   }
 
   /**
@@ -126,23 +139,31 @@ export class PeerStore {
    * Records the state of an origin if it has changed. A stored public key is retained even while the node runs without
    * signatures.
    */
-  private recordOrigin({ name, nextId, nextHop, key, nextHash }: RestoredOrigin, minAdvance: number): void {
+  recordOrigin(origin: RestoredOrigin, minAdvance = 1, minAdvanceMs = 0): void {
+    const { name, nextId, nextHop, key, nextHash, publishedAt = 0, isRemoved = false } = origin;
     const stored = this.origins.get(name);
     const known = {
       nextId,
       nextHop: nextHop === undefined ? '' : formatAddress(nextHop),
       key: key ? toHex(key) : (stored?.key ?? ''),
       nextHash: nextHash ? toHex(nextHash) : '',
+      publishedAt,
+      isRemoved,
     };
     const isSame = stored?.nextHop === known.nextHop && stored.key === known.key && stored.nextHash === known.nextHash;
-    if (isSame && nextId - stored.nextId < minAdvance) return;
+    const isRecent = isSame && nextId - stored.nextId < minAdvance && publishedAt - stored.publishedAt <= minAdvanceMs;
+    if (isRecent && stored.isRemoved === isRemoved) return;
     this.origins.set(name, known);
-    const signing = [known.key, known.nextHash].filter((hex) => hex !== '');
-    this.store.setMetadata(ORIGIN_PREFIX + name, JSON.stringify([nextId, known.nextHop, ...signing]));
+    const optional = [known.key, known.nextHash, publishedAt, Number(isRemoved)];
+    while (optional.length > 0 && !optional.at(-1)) optional.pop();
+    this.store.setMetadata(ORIGIN_PREFIX + name, JSON.stringify([nextId, known.nextHop, ...optional]));
   }
 }
 
+/** A `StoredOrigin` as it is written to the log. Trailing empty fields are omitted. */
+type OriginRecord = [nextId: number, nextHop: string, key?: string, nextHash?: string, at?: number, removed?: number];
+
 function parseOrigin(value: string, forgetPeers: boolean): StoredOrigin {
-  const [nextId, nextHop, key = '', nextHash = ''] = JSON.parse(value) as [number, string, string?, string?];
-  return { nextId, nextHop: forgetPeers ? '' : nextHop, key, nextHash };
+  const [nextId, nextHop, key = '', nextHash = '', publishedAt = 0, removed = 0] = JSON.parse(value) as OriginRecord;
+  return { nextId, nextHop: forgetPeers ? '' : nextHop, key, nextHash, publishedAt, isRemoved: removed === 1 };
 }

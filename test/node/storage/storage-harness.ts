@@ -12,6 +12,9 @@ import type { TestLogDisk } from './log/test-log-disk.js';
 
 interface StorageHarnessOptions {
   readonly seed: number;
+  readonly cluster?: string;
+  /** Memory budget of the node, in bytes. */
+  readonly memory?: number;
   readonly keys?: EmulatedSignatures;
   readonly settings?: Partial<Settings>;
   /** Number of recent messages to load into memory. */
@@ -29,11 +32,12 @@ export class StorageHarness {
 
   constructor(
     private readonly disk: TestLogDisk,
-    { seed, keys, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
+    { seed, cluster, memory, keys, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
   ) {
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
       name: 'Ann',
+      cluster,
       defaultName: 'Ann',
       directory: 'ann-data',
       sync,
@@ -54,7 +58,9 @@ export class StorageHarness {
     });
     this.node = new NodeHarness({
       name: 'Ann',
+      cluster,
       storage: this.storage.openLog(),
+      memory,
       settings: { ...settings, signatures: keys === undefined ? 0 : 1 },
       signing: keys?.open,
     });

@@ -60,7 +60,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the command template determines how the node is started': 'C1 C3',
   'the checker cannot predict which output lines would violate the requirement': 'O2',
   "the requirement concerns the node's internal drop counters; other requirements cover which packets must be dropped":
-    'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23 E24 E25',
+    'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23 E24 E25 E26',
 };
 
 /** Maps each requirement that no check covers to the reason why the requirement is not checked. */

@@ -18,6 +18,7 @@ import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,
   DATA_LOSS_STATE_PREFIX,
+  FORGOTTEN_ID,
   type LogContents,
   type LogReader,
   type LogState,
@@ -153,6 +154,12 @@ export class LogStore {
     // If no group is open yet, the value is written as part of the next segment's snapshot.
     if (this.openGroup !== undefined) this.nextGroup()?.add(RecordKind.metadata, encodeMetadata(record));
     this.state.setMetadata(record);
+  }
+
+  /** Removes an origin from `nextIds`, and thereby from the snapshots of later segments. */
+  forgetOrigin(origin: string): void {
+    if (this.openGroup !== undefined) this.nextGroup()?.add(RecordKind.nextId, encodeNextId(origin, FORGOTTEN_ID));
+    this.state.setNextId(origin, FORGOTTEN_ID);
   }
 
   /** Number of bytes that are buffered because the disk is full. */

@@ -243,6 +243,9 @@ interface MessageReader {
   onMessage(record: MessageRecord, position: number | undefined): void;
 }
 
+/** The value of a `nextId` record that removes its origin from the state of the log. */
+export const FORGOTTEN_ID = 0;
+
 /**
  * The accumulated state of a log at some point: the position, the metadata and each origin's next ID. Each segment
  * starts with a snapshot of this state, so that older segments can be deleted.
@@ -290,7 +293,9 @@ export class LogState {
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
   }
 
-  private setNextId(origin: string, nextId: number): void {
+  /** Raises an origin's next ID, or removes the origin if `nextId` is `FORGOTTEN_ID`. */
+  setNextId(origin: string, nextId: number): void {
+    if (nextId === FORGOTTEN_ID) return void this.ends.delete(origin);
     const end = this.ends.get(origin);
     if (end === undefined) this.ends.set(origin, { nextId });
     else if (nextId > end.nextId) end.nextId = nextId;

@@ -1,0 +1,105 @@
+// Expiry of origins in a cluster. See "Epochs and expiry" in docs/reference/protocol.md.
+//
+// An origin is stale if its newest rumor is older than the `originExpiry` setting. A stale origin is left out of the
+// version vector, so that nodes that retain its messages agree with nodes that do not. It is removed once none of its
+// messages is retained.
+//
+// An old rumor of an unknown origin is refused. The origin may nevertheless be active, so the sender responds with its
+// newest rumor (see `Delivery.onDeclined`). If that rumor is recent, the old rumors are accepted after all.
+
+import { setBounded } from '../collections.js';
+import type { Context } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
+import type { Rumor } from '../protocol/packet.js';
+import type { Timer } from '../protocol/timers.js';
+import type { Origin } from './origin.js';
+
+/** Number of checks for stale origins per `originExpiry`. */
+const CHECKS_PER_EXPIRY = 8;
+/** Maximum interval between checks for stale origins, in milliseconds. */
+const MAX_CHECK_INTERVAL_MS = 60_000;
+/** The value in `OriginExpiry.refused` for an origin that has turned out to be active. */
+const ACTIVE = 0;
+
+/** The parts of `RumorStore` that `OriginExpiry` uses. */
+interface ExpiryTable {
+  readonly origins: readonly Origin[];
+  version: number;
+  readonly listener: { removeOrigins(names: readonly string[]): void };
+  retainsMessagesOf(origin: Origin): boolean;
+}
+
+/** Tracks when each origin last published, and removes the origins that have expired. */
+export class OriginExpiry implements Timer {
+  /** Publication time of each origin's newest rumor, in Unix milliseconds. */
+  private readonly times = new Map<Origin, number>();
+  /** For each unknown origin whose rumors were refused, the ID after the highest refused ID, or `ACTIVE`. */
+  private readonly refused = new Map<string, number>();
+
+  /** @param capacity Maximum number of refused origins to remember. */
+  constructor(
+    private readonly context: Context & { readonly wallTime: number },
+    private readonly table: ExpiryTable,
+    private readonly maxAgeMs: number,
+    private readonly capacity: number,
+  ) {
+    context.timers.arm(this, context.now);
+  }
+
+  publishedAt(origin: Origin): number | undefined {
+    return this.times.get(origin);
+  }
+
+  /** Records a publication time. A time in the future counts as now, so that it cannot postpone the expiry. */
+  record(origin: Origin, publishedAt: number | undefined): void {
+    if (publishedAt === undefined) return;
+    const { wallTime, outbox } = this.context;
+    if (publishedAt > wallTime + LIMITS.clockSkewMs) outbox.onLimit?.('clockSkewMs');
+    this.times.set(origin, Math.max(this.times.get(origin) ?? 0, Math.min(publishedAt, wallTime)));
+    if (!this.isOld(publishedAt)) origin.isStale = false;
+  }
+
+  /** Returns whether something that was published at this time, in Unix milliseconds, is older than the expiry age. */
+  isOld(publishedAt: number): boolean {
+    return this.context.wallTime - publishedAt > this.maxAgeMs;
+  }
+
+  /** Returns whether to refuse a rumor of an unknown origin because of its age, and remembers the outcome. */
+  refuses({ origin, id, cluster }: Rumor): boolean {
+    const refusedEnd = this.refused.get(origin);
+    if (cluster === undefined || refusedEnd === ACTIVE) return false;
+    const isOld = this.isOld(cluster.publishedAt);
+    if (isOld) setBounded(this.refused, origin, Math.max(refusedEnd ?? 0, id + 1), this.capacity);
+    else if (refusedEnd !== undefined) this.refused.set(origin, ACTIVE);
+    return isOld;
+  }
+
+  /** Returns the ID below which all rumors of an unknown origin are known to be too old, or 0. */
+  refusedEnd(name: string): number {
+    return this.refused.get(name) ?? 0;
+  }
+
+  onAdded({ name }: Origin): void {
+    this.refused.delete(name);
+  }
+
+  onRemoved(origin: Origin): void {
+    this.times.delete(origin);
+  }
+
+  fire(now: number): void {
+    const { context, table } = this;
+    context.timers.arm(this, now + Math.min(MAX_CHECK_INTERVAL_MS, Math.ceil(this.maxAgeMs / CHECKS_PER_EXPIRY)));
+    const expired: string[] = [];
+    for (const origin of table.origins) {
+      // If no rumor has stated a time, the age counts from the first check.
+      const publishedAt = this.times.get(origin) ?? context.wallTime;
+      this.times.set(origin, publishedAt);
+      const isStale = this.isOld(publishedAt);
+      if (isStale !== origin.isStale) table.version++;
+      origin.isStale = isStale;
+      if (isStale && origin.name !== context.origin && !table.retainsMessagesOf(origin)) expired.push(origin.name);
+    }
+    table.listener.removeOrigins(expired);
+  }
+}

@@ -1,0 +1,149 @@
+// Tests that the origin table never fills for good: eviction, tombstones and expiry.
+
+import { describe, expect, test } from 'vitest';
+import type { Peer } from '../../src/core/protocol/context.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import { NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
+
+const [a, b, c] = [peer(1), peer(2), peer(3)];
+const CAPACITY = 64;
+const MEMORY = CAPACITY * 8 * 1_600;
+const PERIOD_MS = 2_000;
+
+function namesOf({ node }: NodeHarness): string[] {
+  return node.vector().map(({ identifier }) => identifier);
+}
+
+/** Offers fake origins for `periods` periods of the quota. */
+function flood(node: NodeHarness, from: Peer, prefix: string, periods = 12): void {
+  for (let period = 0; period < periods; period++) {
+    const fakes = Array.from({ length: CAPACITY }, (_, at) => rumor(`${prefix} ${period} ${at}`, 1, '.'));
+    node.receive(from, ...fakes).wait(PERIOD_MS);
+  }
+}
+
+/** Connects `left` (at address a) to `right` (at address b) for `ms` milliseconds. Returns the packets, by kind. */
+function connect(left: NodeHarness, right: NodeHarness, ms: number): { rumors: number; statuses: number } {
+  const counts = { rumors: 0, statuses: 0 };
+  const deliver = (sender: NodeHarness, from: Peer, receiver: NodeHarness, address: Peer): void => {
+    for (const { packet, to } of sender.takeSent()) {
+      if (to !== address) continue;
+      counts[packet.kind === 'rumor' ? 'rumors' : 'statuses']++;
+      receiver.receive(from, packet);
+    }
+  };
+  for (let elapsed = 0; elapsed < ms; elapsed += 20) {
+    deliver(left.wait(20), a, right.wait(20), b);
+    deliver(right, b, left, a);
+  }
+  return counts;
+}
+
+describe('evicting origins', () => {
+  test('a full table evicts from the peer that introduced the most origins', () => {
+    const node = new NodeHarness({ memory: MEMORY });
+    flood(node, a, 'fake');
+    node.publish('own').receive(b, rumor('Ann', 1, 'x'));
+    flood(node, a, 'more', 100);
+    expect(namesOf(node)).toEqual(expect.arrayContaining(['Me', 'Ann']));
+    expect(namesOf(node).length).toBeLessThanOrEqual(CAPACITY);
+  });
+
+  test('a new origin is accepted after many peers have taken the last slot', () => {
+    const node = new NodeHarness({ memory: MEMORY });
+    for (let at = 0; at < 2 * CAPACITY; at++) node.receive(peer(100 + at), rumor(`fake ${at}`, 1, '.'));
+    expect(namesOf(node)).toHaveLength(CAPACITY);
+    node.wait(PERIOD_MS).receive(b, rumor('Ann', 1, 'x'));
+    expect(namesOf(node)).toContain('Ann');
+  });
+
+  test('a flood through the only neighbor displaces neither earlier origins nor blocks later ones', () => {
+    const node = new NodeHarness({ memory: MEMORY, peers: [a] }).receive(a, rumor('Ann', 1, 'x'));
+    flood(node, a, 'fake', 100);
+    expect(namesOf(node.receive(a, rumor('Bob', 1, 'y')))).toEqual(expect.arrayContaining(['Ann', 'Bob']));
+  });
+
+  test("discovered peers cannot displace a configured peer's origins", () => {
+    const node = new NodeHarness({ memory: MEMORY, peers: [a] });
+    flood(node, a, 'honest', 1);
+    const honest = namesOf(node);
+    for (let at = 0; at < 20; at++) flood(node, peer(100 + at), `fake ${at}`, 2);
+    expect(namesOf(node)).toEqual(expect.arrayContaining(honest));
+  });
+
+  test('an evicted origin continues with its next message and is not delivered twice', () => {
+    const node = new NodeHarness({ memory: MEMORY, peers: [a] }).receive(a, rumor('Ann', 1, 'x'));
+    node.run((core) => core.removeOrigins(['Ann']));
+    flood(node, a, 'fake', 100);
+    node.receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'));
+    expect(node.log.filter((line) => line.startsWith('Ann'))).toEqual(['Ann 1 x', 'Ann 2 y']);
+  });
+
+  test('two full nodes stop sending each other rumors', () => {
+    const [left, right] = [b, a].map((other) => {
+      const settings = { extensions: 1, antiEntropy: 1_000 };
+      const node = new NodeHarness({ memory: MEMORY, peers: [other, c], settings, seed: other.port });
+      flood(node, c, `fake ${other.port}`);
+      return node.receive(other, status([], ALL_ORIGINS, Capability.bundles)).clear();
+    }) as [NodeHarness, NodeHarness];
+    connect(left, right, 200_000);
+    expect(connect(left, right, 20_000).rumors).toBe(0);
+    for (const { log } of [left, right]) expect(new Set(log).size).toBe(log.length);
+  });
+});
+
+describe('expiring origins', () => {
+  const AGE_MS = 16_000;
+  const ANN = joinOrigin('Ann', '0'.repeat(16));
+
+  function member(name: string, other: Peer, settings: NodeHarnessOptions['settings'] = {}): NodeHarness {
+    const defaults = { extensions: 1, antiEntropy: 1_000, originExpiry: AGE_MS };
+    return new NodeHarness({ name, cluster: 'test', peers: [other], settings: { ...defaults, ...settings } });
+  }
+
+  function message(id: number, at: number) {
+    const publishedAt = VIRTUAL_EPOCH_MS + at;
+    return rumor(ANN, id, `m${id}`, undefined, { publishedAt, requestId: '', requestIndex: 0, previous: undefined });
+  }
+
+  test('an old origin is removed only after its last message has left the log', () => {
+    const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0));
+    expect(node.wait(2 * AGE_MS).node.nextId(ANN)).toBe(2);
+    expect(node.publish('x', 'y').wait(AGE_MS).node.nextId(ANN)).toBe(1);
+  });
+
+  test('a publication time in the future does not postpone the expiry', () => {
+    const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 1e10)).publish('x', 'y');
+    expect(node.wait(AGE_MS / 2).node.nextId(ANN)).toBe(2);
+    expect(node.wait(AGE_MS).node.nextId(ANN)).toBe(1);
+  });
+
+  test('an expired origin that publishes again continues without a gap', () => {
+    const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0)).publish('x', 'y');
+    node.wait(2 * AGE_MS).receive(a, message(2, 2 * AGE_MS));
+    expect(node.log.at(-1)).toBe(`${ANN} 2 m2`);
+  });
+
+  test.each([AGE_MS, 100 * AGE_MS])(
+    'a joiner refuses an old origin, and a peer with originExpiry %i stops offering it',
+    (originExpiry) => {
+      const old = member('Old', b, { originExpiry }).receive(c, message(1, 0), message(2, 0));
+      old.run((core) => core.removePeer(c));
+      const joiner = member('New', a).wait(2 * AGE_MS);
+      connect(old.wait(2 * AGE_MS).clear(), joiner.clear(), 5_000);
+      const { rumors, statuses } = connect(old, joiner, 20_000);
+      expect([rumors, joiner.log]).toEqual([0, []]);
+      expect(statuses).toBeLessThan(45);
+    },
+  );
+
+  test('a joiner receives the old messages of an origin that is still active', () => {
+    const old = member('Old', b, { bundleWindow: 2 }).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));
+    old.wait(2 * AGE_MS).receive(c, message(5, 2 * AGE_MS));
+    const joiner = member('New', a).wait(2 * AGE_MS);
+    connect(old.clear(), joiner.clear(), 5_000);
+    expect(joiner.log).toHaveLength(5);
+  });
+});
