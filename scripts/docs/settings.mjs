@@ -63,6 +63,12 @@ function memoryRows(limits) {
     ['Return routes and duplicate detection entries', 'core/unicast, core/search', 3 * limits.returnRoutes, 400],
     ['Chunk numbers in search results', 'core/search/searches.ts', 3 * limits.searchResultChunks, 8],
     ['Pending block reads', 'core/files/files.ts', limits.pendingBlockReads, 9_000],
+    [
+      'Fragments of incomplete packets',
+      'wire/fragments.ts',
+      limits.bufferedFragments + limits.unvalidatedFragments,
+      2_000,
+    ],
     ['Bytes in the send queue', 'node/udp/udp-socket.ts', limits.pendingSendBytes, 1],
     ['Datagrams in the send queue', 'node/udp/udp-socket.ts', limits.pendingSends, 500],
     [

@@ -147,6 +147,11 @@ export class Node {
     return this.simple ? BUILT_IN_STRATEGIES.simple.name : (this.strategyFactory.name ?? '');
   }
 
+  /** The node's clock, randomness and outbox, which the wire layer shares. */
+  get context(): Context {
+    return this.parts;
+  }
+
   get settings(): Settings {
     return this.parts.settings;
   }
@@ -346,6 +351,11 @@ export class Node {
   /** Returns whether a peer has announced a capability. */
   peerHasCapability(peer: Peer, capability: number): boolean {
     return this.parts.peers.hasCapability(peer, capability);
+  }
+
+  /** Returns whether an address belongs to a peer that is exempt from the amplification limit. */
+  isValidated(peer: Peer): boolean {
+    return this.parts.peers.has(peer) && !this.isUnvalidated(peer);
   }
 
   /** Returns whether a discovered peer has not yet proved that it receives packets at its address. */

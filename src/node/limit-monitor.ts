@@ -11,6 +11,9 @@ import type { DiagnosticReporter } from './logging/logger.js';
  */
 export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   datagramBytes: 'dropped a datagram that is too large',
+  fragmentsPerPeer: 'discarded an incomplete packet because too many fragments from one peer were lost',
+  bufferedFragments: 'discarded an incomplete packet because too many fragments were lost',
+  unvalidatedFragments: 'discarded an incomplete packet from an unvalidated peer',
   messageBytes: 'refused a message that is too long (TEXT_TOO_LONG)',
   origins: 'delaying new origins; if the table of origins is full, the peer that introduced the most loses some',
   discoveredPeerOrigins: 'delaying new origins from a discovered peer; if you trust the peer, add it with -peers',

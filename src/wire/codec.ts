@@ -28,9 +28,13 @@ import {
 } from '../core/protocol/packet.js';
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
 import { packetOffset } from './cluster-header.js';
+import { type Fragment, isValidFragment } from './fragments.js';
 import {
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
+  FRAGMENT_FORMAT,
+  PATH_PROBE_FORMAT,
+  type PathProbe,
   PRIVATE_MESSAGE_FORMATS,
   ROUTE_ACK_FORMAT,
   ROUTE_REPLY_FORMAT,
@@ -53,6 +57,16 @@ import {
 } from './protobuf.js';
 import { plainStatusSize, readStatus, writeStatus } from './status-message.js';
 
+/** A packet that path-layer.ts handles and that the core never sees. */
+export type PathPacket = Fragment | PathProbe;
+
+/** The contents of one datagram. */
+export type WirePacket = Packet | Bundle | PathPacket;
+
+export function isPathPacket(packet: WirePacket): packet is PathPacket {
+  return packet.kind === 'fragment' || packet.kind === 'pathProbe';
+}
+
 /** The GossipPacket field number of each packet kind (proto/peerster/v1/gossip.proto). */
 export const PACKET_FIELD_NUMBERS = {
   simple: 1,
@@ -69,7 +83,9 @@ export const PACKET_FIELD_NUMBERS = {
   routeRequest: 22,
   routeReply: 23,
   routeAck: 24,
-} as const satisfies Record<(Packet | Bundle)['kind'], number>;
+  fragment: 30,
+  pathProbe: 31,
+} as const satisfies Record<WirePacket['kind'], number>;
 
 /** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
 const GREETED_TAG = 0xaa;
@@ -88,6 +104,8 @@ const reader = new ProtobufReader();
  */
 const SLAB_BYTES = 16_384;
 const MAX_SLAB_DATAGRAM_BYTES = SLAB_BYTES / 8;
+/** Maximum size of a datagram that a loop copies faster than `set`, which needs a temporary view. */
+const MAX_LOOP_COPY_BYTES = 256;
 let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;
 
@@ -98,10 +116,10 @@ let slabUsed = 0;
  * Only the block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
  *
  * @param dialect The sender's dialect, which determines the field order of a PrivateMessage.
- * @returns The packet, or one of the drop reasons `oversize`, `malformed`, `bad-message-count`, `unknown-kind` and
- *   `bad-status`.
+ * @returns The packet, or one of the drop reasons `oversize`, `malformed`, `bad-message-count`, `unknown-kind`,
+ *   `bad-status` and `bad-fragment`.
  */
-export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason {
+export function decode(bytes: Uint8Array, dialect: Dialect): WirePacket | DropReason {
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
   reader.open(bytes, packetOffset(bytes), bytes.length);
   let field = 0;
@@ -147,7 +165,7 @@ function isMessageField(field: number): boolean {
   return field < 32 && ((FIELDS >>> field) & 1) === 1;
 }
 
-function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropReason {
+function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
   switch (field) {
     case PACKET_FIELD_NUMBERS.rumor:
       return readRumor(reader);
@@ -165,6 +183,12 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
       return ROUTE_REPLY_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.routeAck:
       return ROUTE_ACK_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.fragment: {
+      const fragment = FRAGMENT_FORMAT.read(reader);
+      return isValidFragment(fragment) ? fragment : 'bad-fragment';
+    }
+    case PACKET_FIELD_NUMBERS.pathProbe:
+      return PATH_PROBE_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.simple:
       return SIMPLE_MESSAGE_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.private:
@@ -187,14 +211,14 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
 const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 
 /** Returns the size of the encoded packet, in bytes. */
-export function encodedSize(packet: Packet | Bundle): number {
+export function encodedSize(packet: WirePacket): number {
   if (packet.kind === 'rumor') return rumorSizeInBundle(packet);
   const size = packet.kind === 'status' ? plainStatusSize(packet) : undefined;
   return size === undefined ? writePacket(packet, 'course', 0) : bytesFieldSize(size);
 }
 
 /** Encodes a packet into `scratch` at `offset` and returns the end offset. */
-function writePacket(packet: Packet | Bundle, dialect: Dialect, offset: number): number {
+function writePacket(packet: WirePacket, dialect: Dialect, offset: number): number {
   const greeting = packet.kind === 'strategyMessage' ? packet.greeting : undefined;
   const start = greeting === undefined ? offset : writePacket(greeting, dialect, offset);
   const body = beginLengthDelimitedField(
@@ -205,7 +229,7 @@ function writePacket(packet: Packet | Bundle, dialect: Dialect, offset: number):
   return endLengthDelimitedField(scratch, body, writeBody(packet, dialect, scratch, body));
 }
 
-function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array, offset: number): number {
+function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, offset: number): number {
   switch (packet.kind) {
     case 'rumor':
       return writeRumor(packet, target, offset);
@@ -223,6 +247,10 @@ function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array
       return ROUTE_REPLY_FORMAT.write(packet, target, offset);
     case 'routeAck':
       return ROUTE_ACK_FORMAT.write(packet, target, offset);
+    case 'fragment':
+      return FRAGMENT_FORMAT.write(packet, target, offset);
+    case 'pathProbe':
+      return PATH_PROBE_FORMAT.write(packet, target, offset);
     case 'simple':
       return SIMPLE_MESSAGE_FORMAT.write(packet, target, offset);
     case 'private':
@@ -240,11 +268,12 @@ function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array
 }
 
 /** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
-export function encode(packet: Packet | Bundle, dialect: Dialect): Uint8Array {
+export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
   const size = writePacket(packet, dialect, 0);
   if (size > MAX_SLAB_DATAGRAM_BYTES) return scratch.slice(0, size);
   const bytes = allocateFromSlab(size);
-  for (let offset = 0; offset < size; offset++) bytes[offset] = scratch[offset] as number;
+  if (size > MAX_LOOP_COPY_BYTES) bytes.set(scratch.subarray(0, size));
+  else for (let offset = 0; offset < size; offset++) bytes[offset] = scratch[offset] as number;
   return bytes;
 }
 
@@ -400,16 +429,21 @@ function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, offset: numbe
   return endLengthDelimitedField(target, body, writeTreeStatus(tree, target, body));
 }
 
-/** Returns the number of rumors in a datagram. A simple message counts as one rumor. */
-export function countRumors(datagram: Packet | Bundle): number {
+/**
+ * Returns the number of rumors in a datagram. A simple message counts as one rumor. A fragmented rumor is counted with
+ * its first fragment.
+ */
+export function countRumors(datagram: WirePacket): number {
   if (datagram.kind === 'bundle') return datagram.rumors.length;
+  if (datagram.kind === 'fragment')
+    return datagram.index === 0 && (datagram.data[0] as number) >>> 3 === PACKET_FIELD_NUMBERS.rumor ? 1 : 0;
   return datagram.kind === 'rumor' || datagram.kind === 'simple' ? 1 : 0;
 }
 
-/** Returns the individual packets in a datagram, in processing order. */
-export function unbundle(datagram: Packet | Bundle): readonly Packet[] {
+/** Returns the packets that a datagram contains for the core, in processing order. */
+export function unbundle(datagram: WirePacket): readonly Packet[] {
   if (datagram.kind === 'strategyMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
-  if (datagram.kind !== 'bundle') return [datagram];
+  if (datagram.kind !== 'bundle') return isPathPacket(datagram) ? [] : [datagram];
   return datagram.tree === undefined ? datagram.rumors : [...datagram.rumors, datagram.tree];
 }
 

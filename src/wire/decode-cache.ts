@@ -4,7 +4,7 @@
 import { bytesEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
-import { type Bundle, decode } from './codec.js';
+import { decode, type WirePacket } from './codec.js';
 
 /** A datagram and the packet that it decodes to. */
 interface CachedDatagram {
@@ -26,7 +26,7 @@ export class DecodeCache {
   private readonly slots: (CachedDatagram | undefined)[] = new Array<CachedDatagram | undefined>(SLOTS).fill(undefined);
 
   /** Decodes a datagram like `decode`, but may return a cached packet. */
-  readonly read = (bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason => {
+  readonly read = (bytes: Uint8Array, dialect: Dialect): WirePacket | DropReason => {
     if (bytes.length > MAX_BYTES) return decode(bytes, dialect);
     const slot = slotOf(bytes);
     const known = this.slots[slot];

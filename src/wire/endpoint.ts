@@ -2,13 +2,14 @@
 //
 // In each event-loop iteration, the host calls `onDatagram`, `execute` and `wake` any number of times, and then calls
 // `flush`. Outgoing packets are queued until the flush, so that one Status can acknowledge many datagrams and rumors
-// for the same peer can share a bundle. Data requests and replies bypass the queue.
+// for the same peer can share a bundle. Data requests and replies bypass the queue. Packets that are too large for
+// the path to a peer are split and reassembled by path-layer.ts.
 
 import { Node, type NodeOptions } from '../core/node.js';
 import { clusterHeaderBytes } from '../core/protocol/cluster.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
-import type { LimitName } from '../core/protocol/limits.js';
+import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
 import { Capability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
 import { checkClusterHeader, withClusterHeader, withoutClusterHeader } from './cluster-header.js';
 import {
@@ -17,19 +18,24 @@ import {
   decode,
   encode,
   encodedSize,
+  isPathPacket,
   isSingleCanonicalField,
+  type PathPacket,
   rumorSizeInBundle,
   unbundle,
+  type WirePacket,
 } from './codec.js';
 import { counterLabelOf, type PacketCounters } from './packet-counters.js';
+import { PathLayer } from './path-layer.js';
 
 /** Wraps a `Node` with the codec, a send queue and packet counters, so that the host deals only with datagrams. */
 export class Endpoint implements Outbox {
   readonly node: Node;
   private readonly sendQueue: SendQueue;
+  private pathLayer: PathLayer | undefined;
 
   constructor(private readonly options: EndpointOptions) {
-    this.sendQueue = new SendQueue(options.host, options.counters, options.cluster);
+    this.sendQueue = new SendQueue(options.host, options.counters, () => this.paths, options.cluster);
     this.node = new Node({ ...options, outbox: this });
   }
 
@@ -46,7 +52,15 @@ export class Endpoint implements Outbox {
     this.options.counters.countIn(counterLabelOf(packet), bytes.length);
     if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
     this.node.advanceTo(now);
-    receiveDatagram(this.node, packet, from, bytes.length);
+    if (isPathPacket(packet)) receivePathPacket(this.node, this.paths, packet, from, bytes.length);
+    else receiveDatagram(this.node, packet, from, bytes.length);
+  }
+
+  private get paths(): PathLayer {
+    this.pathLayer ??= new PathLayer(this.node, (packet, to) =>
+      this.sendQueue.transmit(packet, encode(packet, 'course'), to),
+    );
+    return this.pathLayer;
   }
 
   /** Advances the node to `now`, runs `command` and returns its result. */
@@ -108,6 +122,13 @@ export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Pee
   for (const [index, packet] of unbundle(datagram).entries()) node.receive(packet, from, index === 0 ? bytes : 0);
 }
 
+/** Passes a fragment or a probe of `bytes` bytes to a node's path layer, and delivers the packet that it completes. */
+export function receivePathPacket(node: Node, paths: PathLayer, packet: PathPacket, from: Peer, bytes: number): void {
+  const result = paths.receive(packet, from);
+  if (typeof result === 'string') node.context.outbox.emit({ kind: 'dropped', reason: result, from, bytes });
+  else if (result !== undefined) receiveDatagram(node, result.packet, from, result.bytes);
+}
+
 /** The services that an `Endpoint` requires from its host. */
 interface EndpointHost extends DatagramSender, Pick<Outbox, 'onLimit'> {
   /**
@@ -137,6 +158,9 @@ interface DatagramSender {
 export class BundlingQueue {
   private queued: { readonly packet: Packet; readonly to: Peer }[] = [];
 
+  /** @param paths Returns the path layer of the node whose packets are being flushed. */
+  constructor(private readonly paths: () => PathLayer) {}
+
   add(packet: Packet, to: Peer): void {
     this.queued.push({ packet, to });
   }
@@ -151,17 +175,30 @@ export class BundlingQueue {
         addToBatch((batches ??= new Map()), packet, to);
       else send(packet, to);
     }
-    batches?.forEach((batch, to) =>
-      sendBatch(batch, node.settings.maxBundleBytes - clusterHeaderBytes(node.cluster), (datagram) =>
-        send(datagram, to),
-      ),
+    if (batches === undefined) return;
+    const maxBytes = node.settings.maxBundleBytes - clusterHeaderBytes(node.cluster);
+    batches.forEach((batch, to) =>
+      sendBatch(batch, this.bundleBytesFor(batch, to, maxBytes), (datagram) => send(datagram, to)),
     );
+  }
+
+  /** Returns the maximum size of the contents of a batch's bundles, so that no bundle needs to be fragmented. */
+  private bundleBytesFor({ rumors, trees }: PeerBatch, to: Peer, maxBytes: number): number {
+    if (rumors.length === 0 || rumors.length + trees.length === 1) return maxBytes;
+    let bytes = trees[0] === undefined ? 0 : encodedSize(trees[0]);
+    for (let at = 0; at < rumors.length && bytes < maxBytes; at++) bytes += rumorSizeInBundle(rumors[at] as Rumor);
+    const wanted = Math.min(bytes, maxBytes) + BUNDLE_HEADER_BYTES;
+    if (wanted <= SAFE_PACKET_BYTES) return maxBytes;
+    return Math.min(maxBytes, this.paths().maxPacketBytes(to, wanted) - BUNDLE_HEADER_BYTES);
   }
 }
 
+/** Maximum size of the tag and the length that precede the contents of a bundle, in bytes. */
+const BUNDLE_HEADER_BYTES = 5;
+
 /** Queues outgoing packets in a `BundlingQueue`, then encodes, counts and sends them. */
 export class SendQueue {
-  private readonly queue = new BundlingQueue();
+  private readonly queue: BundlingQueue;
   /**
    * The most recently encoded packet or received rumor. Caching its bytes avoids encoding a packet once per recipient.
    * Status packets have a separate cache entry.
@@ -174,8 +211,11 @@ export class SendQueue {
   constructor(
     private readonly host: DatagramSender,
     private readonly counters: PacketCounters,
+    private readonly paths: () => PathLayer,
     private readonly cluster?: string,
-  ) {}
+  ) {
+    this.queue = new BundlingQueue(paths);
+  }
 
   /**
    * Queues a packet. Data requests and replies are sent immediately, because they are never bundled and the receiver
@@ -202,6 +242,14 @@ export class SendQueue {
   }
 
   private send(packet: Packet | Bundle, bytes: Uint8Array, to: Peer): void {
+    const { length } = bytes;
+    if (length <= SAFE_PACKET_BYTES || length <= this.paths().maxPacketBytes(to, length))
+      this.transmit(packet, bytes, to);
+    else this.paths().sendFragments(bytes, to);
+  }
+
+  /** Counts and sends one datagram. */
+  transmit(packet: WirePacket, bytes: Uint8Array, to: Peer): void {
     const datagram = withClusterHeader(bytes, this.cluster);
     this.counters.countOut(counterLabelOf(packet), datagram.length);
     this.host.send(datagram, to);

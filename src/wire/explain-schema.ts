@@ -38,6 +38,8 @@ export const GOSSIP_SCHEMA = {
     22: ['route_request', 'RouteRequest'],
     23: ['route_reply', 'RouteReply'],
     24: ['route_ack', 'RouteAck'],
+    30: ['fragment', 'Fragment'],
+    31: ['path_probe', 'PathProbe'],
   },
   SimpleMessage: { 1: ['original_name', 'text'], 2: ['relay_peer_addr', 'text'], 3: ['contents', 'text'] },
   RumorMessage: {
@@ -123,6 +125,8 @@ export const GOSSIP_SCHEMA = {
   RouteRequest: { 1: ['id', 'uint32'], 2: ['destination', 'text'], 3: ['hop_limit', 'uint32'] },
   RouteReply: { 1: ['id', 'uint32'] },
   RouteAck: { 1: ['id', 'uint32'], 2: ['outcome', 'uint32'] },
+  Fragment: { 1: ['id', 'uint32'], 2: ['index', 'uint32'], 3: ['count', 'uint32'], 4: ['data', 'bytes'] },
+  PathProbe: { 1: ['id', 'uint32'], 2: ['padding', 'bytes'] },
 } as const;
 
 /** The fields of a PrivateMessage in the reference dialect, which swaps the text and the destination. */

@@ -4,12 +4,13 @@
 import { bytesEqual, toHex } from '../core/hashing/hash.js';
 import { type ClusterHeader } from '../core/protocol/cluster.js';
 import type { DropReason } from '../core/protocol/events.js';
-import { LIMITS } from '../core/protocol/limits.js';
+import { FRAGMENT_DATA_BYTES, LIMITS } from '../core/protocol/limits.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validation.js';
 import { CLUSTER_MARKER, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
-import { type Bundle, decode, unbundle } from './codec.js';
+import { decode, isPathPacket, unbundle, type WirePacket } from './codec.js';
 import { findField, isMessageName, type KnownField, type MessageName } from './explain-schema.js';
+import { MAX_FRAGMENTS } from './fragments.js';
 import { type JsonPacket, parseJsonPacket } from './json-packets.js';
 
 /** A field-by-field breakdown of a datagram. */
@@ -36,7 +37,7 @@ export interface Explanation {
  * node has received before are not applied.
  */
 type Disposition =
-  | { readonly dropped: false; readonly kind: (Packet | Bundle)['kind'] }
+  | { readonly dropped: false; readonly kind: WirePacket['kind'] }
   | { readonly dropped: true; readonly reason: DropReason; readonly message: string };
 
 /** Parses any bytes as a datagram and never throws. `dialect` determines the field order of a PrivateMessage. */
@@ -80,7 +81,7 @@ function findHeaderError(
 }
 
 function dispositionOf(
-  packet: Packet | Bundle | DropReason,
+  packet: WirePacket | DropReason,
   fields: readonly ExplainedField[],
   parser: DatagramParser,
   bytes: number,
@@ -88,7 +89,7 @@ function dispositionOf(
   const parseError = parser.failure === undefined ? '' : `at byte ${parser.failure.offset}: ${parser.failure.message}`;
   if (typeof packet === 'string')
     return { dropped: true, reason: packet, message: describeDecodeError(packet, fields, parseError, bytes) };
-  const reason = packet.kind === 'bundle' ? undefined : validatePacket(packet);
+  const reason = packet.kind === 'bundle' || isPathPacket(packet) ? undefined : validatePacket(packet);
   if (reason === undefined) return { dropped: false, kind: packet.kind };
   return { dropped: true, reason, message: VALIDATION_MESSAGES[reason] ?? '' };
 }
@@ -109,6 +110,8 @@ function describeDecodeError(
   if (reason === 'oversize')
     return `the packet size of ${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
   if (reason === 'malformed') return parseError;
+  if (reason === 'bad-fragment')
+    return `a fragment must have an index below its count, a count of at most ${MAX_FRAGMENTS}, and ${FRAGMENT_DATA_BYTES} bytes of data, or fewer in the last fragment`;
   if (reason === 'bad-status') return 'a Status must not specify both a range and a list of origins';
   if (reason === 'unknown-kind')
     return `the packet contains only unknown fields: ${fields.map((field) => field.number).join(', ')}`;

@@ -30,6 +30,7 @@ import {
   simple,
   strategyMessage,
 } from '../core/protocol/packet.js';
+import type { Fragment } from './fragments.js';
 import {
   beginLengthDelimitedField,
   bytesFieldSize,
@@ -212,6 +213,28 @@ export const ROUTE_REQUEST_FORMAT = new MessageFormat<RouteRequest>(routeRequest
 export const ROUTE_REPLY_FORMAT = new MessageFormat<RouteReply>(routeReply(0), { id: uint32(1) });
 
 export const ROUTE_ACK_FORMAT = new MessageFormat<RouteAck>(routeAck(0, 0), { id: uint32(1), outcome: uint32(2) });
+
+export const FRAGMENT_FORMAT = new MessageFormat<Fragment>(
+  { kind: 'fragment', id: 0, index: 0, count: 0, data: EMPTY_BYTES },
+  { id: uint32(1), index: uint32(2), count: uint32(3), data: bytes(4) },
+);
+
+/** A padded packet that tests whether a path carries datagrams of its size, or the acknowledgment of such a packet. */
+export interface PathProbe {
+  readonly kind: 'pathProbe';
+  readonly id: number;
+  /** Undefined in an acknowledgment. */
+  readonly padding: Uint8Array | undefined;
+}
+
+export function pathProbe(id: number, padding?: Uint8Array): PathProbe {
+  return { kind: 'pathProbe', id, padding };
+}
+
+export const PATH_PROBE_FORMAT = new MessageFormat<PathProbe>(pathProbe(0), {
+  id: uint32(1),
+  padding: optional(block(2)),
+});
 
 export const SIMPLE_MESSAGE_FORMAT = new MessageFormat<SimpleMessage>(simple('', '', ''), {
   originalName: name(1),

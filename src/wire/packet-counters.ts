@@ -1,7 +1,7 @@
 // Traffic statistics of a node: packets and bytes by packet kind, and dropped packets by reason.
 
 import { DROP_REASONS, type DropReason } from '../core/protocol/events.js';
-import type { Packet } from '../core/protocol/packet.js';
+import type { WirePacket } from './codec.js';
 
 /** The counter label for each packet kind. */
 export const COUNTER_LABELS = {
@@ -19,7 +19,9 @@ export const COUNTER_LABELS = {
   routeRequest: 'route_request',
   routeReply: 'route_reply',
   routeAck: 'route_ack',
-} as const satisfies Record<Packet['kind'] | 'bundle', string>;
+  fragment: 'fragment',
+  pathProbe: 'path_probe',
+} as const satisfies Record<WirePacket['kind'], string>;
 
 /**
  * Returns the counter label for a packet. The two most frequent kinds bypass the table, because a property lookup with

@@ -80,7 +80,7 @@ export const WIRE = [
   [
     'explain-accepts-invalid-packet',
     'explain.ts',
-    "packet.kind === 'bundle' ? undefined : validatePacket(packet)",
+    "packet.kind === 'bundle' || isPathPacket(packet) ? undefined : validatePacket(packet)",
     'undefined',
   ],
 ];

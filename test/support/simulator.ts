@@ -15,6 +15,7 @@ export interface SimulatorOptions {
   readonly links: Links;
   readonly seed: number;
   readonly settings: Settings;
+  readonly cluster?: string | undefined;
   readonly strategyFactory?: DisseminationFactory;
   /** Determines each datagram's delay or loss. By default, every datagram arrives instantly. */
   readonly linkRule?: LinkRule;
@@ -49,6 +50,7 @@ export class Simulator {
       links,
       seed,
       settings,
+      cluster: options.cluster,
       nodes: Array.from({ length: links.nodes }, (_, node) => ({ name: `n${node + 1}` })),
       behavior: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },
       strategy: strategyFactory && { name: 'tested', ...strategyFactory },

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import { type Dialect, type Packet, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
-import { type Bundle, decode, encode, encodedSize } from '../../src/wire/codec.js';
+import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type ExplainedField, explain } from '../../src/wire/explain.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
 import { toGeneratedPacket } from './support/generated.js';
@@ -14,7 +14,7 @@ import { fromHex } from './support/hex.js';
 import { decodeVectors, dialectOf, encodeVectors, extensionVectors } from './support/vectors.js';
 
 /** Asserts that `check` passes for random packets in both dialects. */
-function forAllPackets(check: (packet: Packet | Bundle, form: Dialect) => void): void {
+function forAllPackets(check: (packet: WirePacket, form: Dialect) => void): void {
   fc.assert(
     fc.property(anyPacket, dialect, (packet, form) => {
       check(packet, form);

@@ -82,7 +82,7 @@ test.each([
 });
 
 // The unknown field's value, 10, could be mistaken for the length of the rumor.
-const [RUMOR, UNKNOWN_FIELD] = ['12080a015310011a0178', 'f8010a'];
+const [RUMOR, UNKNOWN_FIELD] = ['12080a015310011a0178', 'f8070a'];
 
 test.each([
   ['no other fields', RUMOR],
@@ -93,7 +93,7 @@ test.each([
   'SendQueue forwards just the rumor, in canonical encoding, from a datagram with %s, and re-encodes it only if necessary',
   (_, hex) => {
     const [received, sent] = [fromHex(hex), [] as Uint8Array[]];
-    const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters());
+    const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters(), expect.unreachable);
     const packet = decode(received, 'course') as Rumor;
     queue.cacheReceived(packet, received);
     queue.add(packet, { host: '', port: 1 });
@@ -143,7 +143,11 @@ test('a node replies to a search with its matching files and one-based chunk num
 
 test('SendQueue sends file blocks immediately, and sends other packets in order when it is flushed', () => {
   const sent: unknown[] = [];
-  const queue = new SendQueue({ send: (bytes) => sent.push(decode(bytes, 'course')) }, new PacketCounters());
+  const queue = new SendQueue(
+    { send: (bytes) => sent.push(decode(bytes, 'course')) },
+    new PacketCounters(),
+    expect.unreachable,
+  );
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));
   const others = [status([want('A', 2)]), rumor('A', 1, 'x'), status([want('A', 3)]), rumor('A', 2, 'y')];
   for (const packet of [...others, block]) queue.add(packet, { host: '', port: 1 });

@@ -5,7 +5,7 @@ import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Dialect, type Packet } from '../../src/core/protocol/packet.js';
-import { type Bundle, decode, encode } from '../../src/wire/codec.js';
+import { decode, encode, type WirePacket } from '../../src/wire/codec.js';
 import { ROOT } from '../architecture/sources.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
@@ -28,18 +28,18 @@ function toLoaderValue(value: unknown): unknown {
   return Object.fromEntries(fields.map(([name, field]) => [name, toLoaderValue(field)]));
 }
 
-function expectLoaderToDecode(packet: Packet | Bundle, form: Dialect): void {
+function expectLoaderToDecode(packet: WirePacket, form: Dialect): void {
   const decoded = GossipPacket.deserialize(Buffer.from(encode(packet, form)));
   expect(decoded).toEqual(toLoaderValue(toGeneratedPacket(packet, form)));
 }
 
-function expectCodecToDecode(packet: Packet | Bundle, form: Dialect): void {
+function expectCodecToDecode(packet: WirePacket, form: Dialect): void {
   const datagram = GossipPacket.serialize(toLoaderValue(toGeneratedPacket(packet, form)));
   expect(decode(new Uint8Array(datagram), form)).toEqual(packet);
 }
 
 /** Checks random packets in both dialects. A failure reports the seed, the shrunk packet and the replay command. */
-function checkRandomPackets(check: (packet: Packet | Bundle, form: Dialect) => void): void {
+function checkRandomPackets(check: (packet: WirePacket, form: Dialect) => void): void {
   for (const seed of seeds(3)) {
     const result = fc.check(fc.property(anyPacket, dialect, check), { seed, numRuns: PACKETS_PER_SEED });
     if (result.failed)

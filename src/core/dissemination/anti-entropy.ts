@@ -23,6 +23,8 @@ export class AntiEntropy implements Timer {
    * neighbors alternates between them.
    */
   private lastPeer: Peer | undefined;
+  /** Number of large version vectors that were sent to each peer that has never sent a Status. */
+  private unanswered: WeakMap<Peer, number> | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -69,11 +71,27 @@ export class AntiEntropy implements Timer {
     const supportsPartial = peers.hasCapability(peer, Capability.bundles);
     if (supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.node.reconciliation.start(peer);
     else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
+    if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfSilent(peer);
     if (lost.length === 0) return;
     const request = supportsPartial
       ? vector.withEntries(lost.map(({ want }) => want))
       : fullStatusFor(this.parts, peer, lost);
     context.outbox.send(rumors.rewindToLostIds(request), peer);
+  }
+
+  /**
+   * Sends a small capability query to a peer that has never sent a Status, although it was sent several large ones
+   * (U7). If the path drops large datagrams, two nodes with large vectors would otherwise never learn that they can
+   * exchange fragments.
+   */
+  private queryIfSilent(peer: Peer): void {
+    const { context, peers, vector } = this.parts;
+    if (vector.capabilities === 0 || peers.isDialectKnown(peer)) return;
+    this.unanswered ??= new WeakMap();
+    const count = (this.unanswered.get(peer) ?? 0) + 1;
+    this.unanswered.set(peer, count);
+    if (count % LARGE_VECTORS_PER_QUERY !== 0) return;
+    context.outbox.send({ ...vector.withEntries([]), capabilities: vector.capabilities | Capability.query }, peer);
   }
 }
 
@@ -89,3 +107,6 @@ interface AntiEntropyHost {
  * is not fragmented on common links.
  */
 const MAX_SMALL_VECTOR_BYTES = 1_200;
+
+/** Number of unanswered large version vectors before each capability query. A reachable peer sends a Status sooner. */
+const LARGE_VECTORS_PER_QUERY = 5;

@@ -11,8 +11,8 @@
 // address that a custom strategy connects to.
 
 import type { Context, Peer } from '../protocol/context.js';
-import { IP_UDP_HEADER_BYTES, LIMITS } from '../protocol/limits.js';
-import type { Packet, Rumor, Status } from '../protocol/packet.js';
+import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../protocol/limits.js';
+import { Capability, type Packet, type Rumor, type Status } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -62,6 +62,7 @@ export class AmplificationLimiter {
   constructor(
     private readonly context: Context,
     private readonly settings: Settings,
+    private readonly peers: { hasCapability(peer: Peer, capability: number): boolean },
   ) {}
 
   has(peer: Peer): boolean {
@@ -143,7 +144,15 @@ export class AmplificationLimiter {
     if (budget === undefined) return true;
     const answers =
       budget.unansweredStatuses * this.settings.amplificationLimit * (MIN_REPLY_BYTES + IP_UDP_HEADER_BYTES);
-    return budget.bytes + answers >= this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
+    return budget.bytes + answers >= this.costOf(packet, peer);
+  }
+
+  /** Returns an upper bound on the bytes that a packet takes on the network, with the headers of all its datagrams. */
+  private costOf(packet: Packet, to: Peer): number {
+    const bytes = this.context.outbox.sizeOf(packet);
+    if (bytes <= SAFE_PACKET_BYTES || !this.peers.hasCapability(to, Capability.fragments))
+      return bytes + IP_UDP_HEADER_BYTES;
+    return bytes + Math.ceil(bytes / FRAGMENT_DATA_BYTES) * (MAX_FRAGMENT_HEADER_BYTES + IP_UDP_HEADER_BYTES);
   }
 
   /** Returns the maximum size of the next datagram to a peer, in bytes. The result is Infinity for a validated peer. */
@@ -168,7 +177,7 @@ export class AmplificationLimiter {
   charge(packet: Packet, to: Peer): boolean {
     const budget = this.budgets.get(to);
     if (budget === undefined) return true;
-    const bytes = this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
+    const bytes = this.costOf(packet, to);
     if (bytes <= budget.bytes) budget.bytes -= bytes;
     else if (!this.isRequestedBlock(packet, budget)) return false;
     budget.awaitsAck ||= packet.kind === 'rumor';
@@ -227,6 +236,9 @@ export const MAX_PROBE_BYTES = 44;
 
 /** Maximum size of the first datagram to an address that was learned from another node, in bytes, including headers. */
 const GREETING_BYTES = 100;
+
+/** Maximum size of a fragment's datagram without its data, in bytes, including a cluster header. */
+const MAX_FRAGMENT_HEADER_BYTES = 60;
 
 /** Size of the smallest possible reply, which is an empty Status, in bytes. */
 const MIN_REPLY_BYTES = 2;

@@ -382,7 +382,7 @@ export class Peers extends PeerTable {
     const neighbor = this.addRecord(peer);
     (this.discovered ??= new Set()).add(neighbor);
     if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
-      this.limiter ??= new AmplificationLimiter(this.context, this.settings);
+      this.limiter ??= new AmplificationLimiter(this.context, this.settings, this);
       this.limiter.add(peer);
     }
     if (dropped !== undefined) this.onPeerRemoved(dropped);

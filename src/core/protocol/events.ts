@@ -33,6 +33,7 @@ export const DROP_REASONS = [
   'loop',
   'expired',
   'wrong-cluster',
+  'bad-fragment',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 

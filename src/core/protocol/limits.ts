@@ -9,6 +9,15 @@ export const LIMITS = {
   /** Maximum size of a datagram, in bytes. This is the largest UDP payload over IPv4. */
   datagramBytes: 65_507,
   /**
+   * Maximum number of fragments of incomplete packets that a node stores for one peer. Each fragment takes up to about
+   * 2,000 bytes. The packet that has made no progress for the longest time is evicted first.
+   */
+  fragmentsPerPeer: 1_024,
+  /** Maximum number of fragments of incomplete packets that a node stores for all validated peers together. */
+  bufferedFragments: 4_096,
+  /** Maximum number of fragments of incomplete packets that a node stores for all other senders together. */
+  unvalidatedFragments: 512,
+  /**
    * Maximum length of a node name or a file name, in UTF-8 bytes. Every Status carries node names, so this limit keeps
    * each entry of the version vector within a few hundred bytes.
    */
@@ -264,3 +273,12 @@ export type LimitName = keyof typeof LIMITS;
 
 /** Combined size of an IPv4 header and a UDP header, in bytes. */
 export const IP_UDP_HEADER_BYTES = 28;
+
+/**
+ * Size of the largest packet that every path is assumed to carry, in bytes. Even with a cluster header, the datagram
+ * has at most 1,200 bytes, which is the size that QUIC relies on (RFC 9000, section 14).
+ */
+export const SAFE_PACKET_BYTES = 1_160;
+
+/** Size of the pieces into which a larger packet is split, in bytes. A fragment fits in `SAFE_PACKET_BYTES`. */
+export const FRAGMENT_DATA_BYTES = 1_140;

@@ -315,10 +315,12 @@ export const Capability = {
   routes: 8,
   /** Set in a single Status to ask a peer that supports route repair to announce its capabilities immediately. */
   query: 16,
+  /** The node reassembles fragments and acknowledges path probes. */
+  fragments: 64,
 } as const;
 
 /** The capabilities that do not depend on a node's strategy or keys. Every member of a cluster has them. */
-export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes;
+export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes | Capability.fragments;
 
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
 const STRATEGY_ID_MASK = 0x7f_ff00;

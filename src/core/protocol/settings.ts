@@ -116,7 +116,7 @@ export const SETTING_DEFINITIONS = {
     description:
       'Maximum size of a bundle (several rumors in one datagram). ' +
       'Larger bundles reduce the overhead per rumor. ' +
-      'However, a bundle that exceeds the path MTU is fragmented, and it is lost if any fragment is lost.',
+      'A node sends smaller bundles until it has confirmed that the path to the peer carries this size.',
     default: 1_400,
     min: 64,
     max: 65_000,

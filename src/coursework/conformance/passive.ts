@@ -4,7 +4,7 @@
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
-import { type Bundle, decode, encode } from '../../wire/codec.js';
+import { decode, encode, isPathPacket, type WirePacket } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
 import { GOSSIP_SCHEMA } from '../../wire/explain-schema.js';
 import type { Requirement } from './requirement.js';
@@ -148,6 +148,6 @@ export const EXTENSION_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   X3: 'A node must send extensions only to peers that have announced support for them.',
 };
 
-export function usesProtocolExtension(packet: Packet | Bundle): boolean {
-  return packet.kind === 'bundle' || (packet.kind === 'status' && packet.scope.kind !== 'all');
+export function usesProtocolExtension(packet: WirePacket): boolean {
+  return packet.kind === 'bundle' || isPathPacket(packet) || (packet.kind === 'status' && packet.scope.kind !== 'all');
 }

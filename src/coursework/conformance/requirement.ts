@@ -92,6 +92,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   D: 'dialects',
   X: 'extensions',
   N: 'clusters',
+  U: 'datagram size',
   P: 'peers',
   S: 'simple mode',
   G: 'gossip',

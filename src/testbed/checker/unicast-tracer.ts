@@ -13,7 +13,8 @@
 import { setBounded } from '../../core/collections.js';
 import { toHex } from '../../core/hashing/hash.js';
 import type { DataReply, DataRequest, PrivateMessage } from '../../core/protocol/packet.js';
-import { decode } from '../../wire/codec.js';
+import { decode, type WirePacket } from '../../wire/codec.js';
+import { type Fragment, Reassembler } from '../../wire/fragments.js';
 import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver, SentPacket } from '../engines/network-observer.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
@@ -95,6 +96,12 @@ export class UnicastTracer implements NetworkObserver {
   /** The block that arrived last, for each pair of a downloading node and a source. */
   private readonly served = new Map<string, PendingBlock>();
 
+  /** Reassemble all sent fragments, and only those that were not dropped, for each link. */
+  private readonly sentFragments = new Reassembler<string>();
+  private readonly passedFragments = new Reassembler<string>();
+  /** For each link, the transit time of the packet that is being sent, once the receiver can complete the packet. */
+  private readonly fragmentDelays = new Map<string, number>();
+
   constructor(
     private readonly engine: Engine,
     private readonly faults: ActiveFaults,
@@ -138,8 +145,24 @@ export class UnicastTracer implements NetworkObserver {
     _rumors: number,
     sent?: SentPacket,
   ): void {
-    if (kind !== 'private' && kind !== 'data_request' && kind !== 'data_reply') return;
+    if (kind !== 'private' && kind !== 'data_request' && kind !== 'data_reply' && kind !== 'fragment') return;
     const packet = sent instanceof Uint8Array ? this.decode(sent) : sent;
+    if (packet?.kind === 'fragment') this.onFragment(at, from, to, delay, packet);
+    else this.onHop(at, from, to, delay, packet);
+  }
+
+  /** Records a hop when the last fragment of a packet is sent. The hop succeeds if the receiver has all fragments. */
+  private onFragment(at: number, from: number, to: number, delay: number, fragment: Fragment): void {
+    const link = `${from} ${to}`;
+    if (delay !== DROP && this.passedFragments.add(fragment, link, at) instanceof Uint8Array)
+      this.fragmentDelays.set(link, delay);
+    const whole = this.sentFragments.add(fragment, link, at);
+    if (!(whole instanceof Uint8Array)) return;
+    this.onHop(at, from, to, this.fragmentDelays.get(link) ?? DROP, this.decode(whole));
+    this.fragmentDelays.delete(link);
+  }
+
+  private onHop(at: number, from: number, to: number, delay: number, packet: WirePacket | undefined): void {
     if (packet?.kind !== 'private' && packet?.kind !== 'dataRequest' && packet?.kind !== 'dataReply') return;
     const hop: Hop = {
       from,

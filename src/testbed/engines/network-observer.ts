@@ -4,14 +4,14 @@
 import { type DropReason, EVENT_KINDS, type EventKind, type NodeEvent } from '../../core/protocol/events.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
-import type { Bundle } from '../../wire/codec.js';
+import type { WirePacket } from '../../wire/codec.js';
 import type { SocketAddress } from '../scenario/courses/course.js';
 
 /** The kind of a datagram, as named in the packet counters. */
 export type PacketKind = string;
 
 /** The contents of a datagram, in encoded form unless the emulator passes the packet as an object. */
-export type SentPacket = Packet | Bundle | Uint8Array;
+export type SentPacket = WirePacket | Uint8Array;
 
 /**
  * An observer of a running network. Nodes are identified by index, and times are network times in milliseconds. All

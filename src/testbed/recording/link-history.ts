@@ -137,6 +137,7 @@ const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
   'route_request',
   'route_reply',
   'route_ack',
+  'path_probe',
 ]);
 
 /**

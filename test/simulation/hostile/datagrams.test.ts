@@ -4,11 +4,11 @@
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
-import { type Packet, privateMessage } from '../../../src/core/protocol/packet.js';
+import { privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { validatePacket } from '../../../src/core/protocol/validation.js';
-import { type Bundle, decode, encode } from '../../../src/wire/codec.js';
+import { decode, encode, isPathPacket, type WirePacket } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';
 import { replayHint, seeds } from '../../support/seeds.js';
@@ -23,8 +23,8 @@ type AllowedChange = 'nothing' | 'peers' | 'peers and rumors' | 'peers and log';
 
 const NAME = 'A';
 
-function allowedChangeOf(packet: Packet | Bundle | string): AllowedChange {
-  if (typeof packet === 'string') return 'nothing';
+function allowedChangeOf(packet: WirePacket | string): AllowedChange {
+  if (typeof packet === 'string' || isPathPacket(packet)) return 'nothing';
   if (packet.kind === 'bundle')
     return packet.rumors.some((rumor) => validatePacket(rumor) === undefined) ? 'peers and rumors' : 'nothing';
   if (validatePacket(packet) !== undefined) return 'nothing';

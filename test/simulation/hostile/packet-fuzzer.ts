@@ -6,6 +6,7 @@ import { Random } from '../../../src/core/protocol/random.js';
 import type { SignatureScheme } from '../../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../../src/wire/codec.js';
 import { GOSSIP_SCHEMA, isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
+import { type Fragment, splitPacket } from '../../../src/wire/fragments.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
@@ -70,6 +71,7 @@ export class PacketFuzzer {
   private readonly buffer = new Uint8Array(4 * LIMITS.datagramBytes);
   /** Whether the current sender cannot see replies, and therefore must not acknowledge anything. */
   private isSilent = false;
+  private fragments: Fragment[] = [];
 
   /**
    * @param names The names of the honest nodes.
@@ -88,6 +90,7 @@ export class PacketFuzzer {
 
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
+    if (kind === 'fragment' && this.random.chance(0.5)) return this.fragment();
     const packet = PACKETS.get(kind) as { readonly number: number; readonly kind: KnownField['kind'] };
     const end = this.writeField(packet.number, { name: kind, kind: packet.kind }, 0);
     const bytes = this.buffer.slice(0, Math.min(end, LIMITS.datagramBytes));
@@ -96,6 +99,19 @@ export class PacketFuzzer {
 
   pick<T>(values: readonly T[]): T {
     return values[this.random.below(values.length)] as T;
+  }
+
+  /**
+   * Returns the next fragment of a generated packet. Some fragments are skipped or corrupted, so that incomplete packets
+   * pile up and some checksums fail.
+   */
+  private fragment(): Uint8Array {
+    while (this.fragments.length === 0) {
+      const packet = this.next(this.pick(UNVALIDATED_PEER_KINDS), this.isSilent);
+      this.fragments = splitPacket(packet).filter(() => this.random.chance(0.9));
+    }
+    const bytes = encode(this.fragments.pop() as Fragment, 'course');
+    return this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
   }
 
   private writeMessage(message: MessageName, at: number): number {
@@ -183,7 +199,11 @@ export function respondToChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;
   return encode(
-    addressValidationStatus(undefined, packet.challenge, Capability.bundles | Capability.trees | Capability.routes),
+    addressValidationStatus(
+      undefined,
+      packet.challenge,
+      Capability.bundles | Capability.trees | Capability.routes | Capability.fragments,
+    ),
     'course',
   );
 }

@@ -10,6 +10,7 @@ import type { Engine } from '../../../src/testbed/engines/engine.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
 import { encode } from '../../../src/wire/codec.js';
+import { splitPacket } from '../../../src/wire/fragments.js';
 
 function createTracer() {
   const names = ['a', 'b', 'c', 'd'];
@@ -56,6 +57,18 @@ describe('UnicastDiagnoser', () => {
     send('abcbcbcbcbc', { id: 2 });
     send('abababababa');
     expect(outcomes()).toEqual(['routing-loop abcb', 'routing-loop abcbcbcbcbc', 'routing-loop abababababa']);
+  });
+
+  test('reports a fragmented message as lost until the receiver has every fragment', () => {
+    const { tracer, outcomes } = createTracer();
+    const fragments = splitPacket(encode(privateMessage('a', 1, 'x'.repeat(3_000), 'd', 9), 'course'));
+    const send = (lost: number) => {
+      for (const each of fragments) tracer.onPacket(0, 0, 3, 'fragment', 0, each.index === lost ? DROP : 0, 0, each);
+    };
+    send(0);
+    expect(outcomes()).toEqual(['packet-loss a']);
+    send(2);
+    expect(outcomes()).toEqual(['arrived ad']);
   });
 
   test('follows the latest retransmission until one arrives', () => {

@@ -25,7 +25,9 @@ import {
   treeStatus,
   want,
 } from '../../../src/core/protocol/packet.js';
-import type { Bundle } from '../../../src/wire/codec.js';
+import type { Bundle, PathPacket, WirePacket } from '../../../src/wire/codec.js';
+import { splitPacket } from '../../../src/wire/fragments.js';
+import { pathProbe } from '../../../src/wire/message-format.js';
 
 /** Generates characters of every UTF-8 length, including boundary values and special code points. */
 const unit = fc.constantFrom(
@@ -138,7 +140,13 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );
 
-export const anyPacket: fc.Arbitrary<Packet | Bundle> = fc.oneof(
+const pathPacket: fc.Arbitrary<PathPacket> = fc.oneof(
+  fc.tuple(uint32, fc.option(bytes, { nil: undefined })).map((fields) => pathProbe(...fields)),
+  fc.integer({ min: 1, max: 5_000 }).chain((size) => fc.constantFrom(...splitPacket(new Uint8Array(size).fill(size)))),
+);
+
+export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
+  pathPacket,
   plainPacket,
   extendedStatus,
   fingerprints,

@@ -7,14 +7,14 @@ import {
   type StatusPacket,
   type TreeStatus,
 } from '../../../src/gen/peerster/v1/gossip.js';
-import type { Bundle } from '../../../src/wire/codec.js';
+import type { WirePacket } from '../../../src/wire/codec.js';
 import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/wire/rumor-signatures.js';
 
 /**
  * Converts a packet to a generated GossipPacket. The generated code supports only the course dialect, so the text and
  * destination of a private message are swapped for the reference dialect.
  */
-export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): GossipPacket {
+export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipPacket {
   const empty = GossipPacket.fromPartial({});
   switch (packet.kind) {
     case 'simple':
@@ -69,6 +69,10 @@ export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): Go
       return { ...empty, routeRequest: omitKind(packet) };
     case 'routeReply':
       return { ...empty, routeReply: omitKind(packet) };
+    case 'fragment':
+      return { ...empty, fragment: omitKind(packet) };
+    case 'pathProbe':
+      return { ...empty, pathProbe: omitKind(packet) };
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
     case 'tree':

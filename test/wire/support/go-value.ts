@@ -2,12 +2,12 @@
 
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Dialect, Packet, SearchResult, Want } from '../../../src/core/protocol/packet.js';
-import type { Bundle } from '../../../src/wire/codec.js';
+import type { WirePacket } from '../../../src/wire/codec.js';
 
 type GoValue = { [name: string]: unknown };
 
 /** Converts a packet to the JSON form of the corresponding Go struct, as used in docs/wire-vectors.json. */
-export function toGoValue(packet: Packet | Bundle, dialect: Dialect): GoValue {
+export function toGoValue(packet: WirePacket, dialect: Dialect): GoValue {
   switch (packet.kind) {
     case 'simple':
       return {

@@ -20,7 +20,7 @@ import type { ExternalProgram } from '../../../testbed/scenario/programs/externa
 import { findBuiltProgram } from '../../../testbed/supervisor/built-program.js';
 import { programFailedError } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
-import { type Bundle, decode, encode } from '../../../wire/codec.js';
+import { decode, encode, type WirePacket } from '../../../wire/codec.js';
 import {
   createFailedPrerequisiteError,
   type Expectation,
@@ -354,7 +354,7 @@ export abstract class Harness {
 interface ReceivedDatagram {
   readonly bytes: Uint8Array;
   /** The decoded packet, or undefined if the datagram is malformed. */
-  readonly packet: Packet | Bundle | undefined;
+  readonly packet: WirePacket | undefined;
 }
 
 /**
@@ -374,7 +374,7 @@ export class ScriptedPeer {
   /**
    * Callback for each decoded packet from the node. The callback runs after the packet has been added to `received`.
    */
-  onPacket: ((packet: Packet | Bundle) => void) | undefined;
+  onPacket: ((packet: WirePacket) => void) | undefined;
   /** Rumors that this peer has sent to the node, retained for retransmission. */
   private readonly sentRumors: Rumor[] = [];
   private cancelRetransmit = (): void => {};
@@ -406,7 +406,7 @@ export class ScriptedPeer {
     return this.packetsOf('rumor', from);
   }
 
-  packets(from = 0): readonly (Packet | Bundle)[] {
+  packets(from = 0): readonly WirePacket[] {
     return this.received.slice(from).flatMap(({ packet }) => packet ?? []);
   }
 

@@ -101,7 +101,18 @@ export interface GossipPacket {
     | RouteReply
     | undefined;
   /** The outcome of a unicast packet that asked for an acknowledgment. This field is a Peerster extension. */
-  routeAck: RouteAck | undefined;
+  routeAck:
+    | RouteAck
+    | undefined;
+  /**
+   * A piece of a packet that is too large for the path. Sent only to peers that have announced the fragments
+   * capability, and to cluster members. This field is a Peerster extension.
+   */
+  fragment:
+    | Fragment
+    | undefined;
+  /** A test of the datagram size that a path carries, or its acknowledgment. This field is a Peerster extension. */
+  pathProbe: PathProbe | undefined;
 }
 
 /** A message that is broadcast in simple mode, without IDs or acknowledgments. */
@@ -317,6 +328,7 @@ export interface StatusPacket {
    * - 0x4 (signatures): signature verification.
    * - 0x8 (routes): name exchange, receipts and route repair.
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
+   * - 0x40 (fragments): fragments and path probes.
    * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    */
   capabilities?:
@@ -666,6 +678,37 @@ export interface RouteAck {
   outcome?: number | undefined;
 }
 
+/**
+ * A protocol extension that carries one piece of an encoded GossipPacket. See "Datagram size" in
+ * docs/reference/protocol.md.
+ */
+export interface Fragment {
+  /** The 32-bit FNV-1a hash of the whole encoded packet. */
+  id?:
+    | number
+    | undefined;
+  /** The zero-based position of this fragment in the packet. */
+  index?:
+    | number
+    | undefined;
+  /** The number of fragments in the packet, from 1 to 58. */
+  count?:
+    | number
+    | undefined;
+  /** 1,140 bytes of the packet. The last fragment contains the remaining 1 to 1,140 bytes. */
+  data?: Uint8Array | undefined;
+}
+
+/** A protocol extension that tests whether a path carries datagrams of a certain size. */
+export interface PathProbe {
+  /** A random number that the acknowledgment echoes. */
+  id?:
+    | number
+    | undefined;
+  /** Arbitrary bytes that give the probe its size. A PathProbe without this field is an acknowledgment. */
+  padding?: Uint8Array | undefined;
+}
+
 function createBaseGossipPacket(): GossipPacket {
   return {
     simple: undefined,
@@ -683,6 +726,8 @@ function createBaseGossipPacket(): GossipPacket {
     routeRequest: undefined,
     routeReply: undefined,
     routeAck: undefined,
+    fragment: undefined,
+    pathProbe: undefined,
   };
 }
 
@@ -732,6 +777,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.routeAck !== undefined) {
       RouteAck.encode(message.routeAck, writer.uint32(194).fork()).join();
+    }
+    if (message.fragment !== undefined) {
+      Fragment.encode(message.fragment, writer.uint32(242).fork()).join();
+    }
+    if (message.pathProbe !== undefined) {
+      PathProbe.encode(message.pathProbe, writer.uint32(250).fork()).join();
     }
     return writer;
   },
@@ -869,6 +920,22 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.routeAck = RouteAck.decode(reader, reader.uint32());
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.fragment = Fragment.decode(reader, reader.uint32());
+            continue;
+          }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.pathProbe = PathProbe.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -934,6 +1001,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.route_ack)
         ? RouteAck.fromJSON(object.route_ack)
         : undefined,
+      fragment: isSet(object.fragment) ? Fragment.fromJSON(object.fragment) : undefined,
+      pathProbe: isSet(object.pathProbe)
+        ? PathProbe.fromJSON(object.pathProbe)
+        : isSet(object.path_probe)
+        ? PathProbe.fromJSON(object.path_probe)
+        : undefined,
     };
   },
 
@@ -983,6 +1056,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.routeAck !== undefined) {
       obj.routeAck = RouteAck.toJSON(message.routeAck);
+    }
+    if (message.fragment !== undefined) {
+      obj.fragment = Fragment.toJSON(message.fragment);
+    }
+    if (message.pathProbe !== undefined) {
+      obj.pathProbe = PathProbe.toJSON(message.pathProbe);
     }
     return obj;
   },
@@ -1037,6 +1116,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
       : undefined;
     message.routeAck = (object.routeAck !== undefined && object.routeAck !== null)
       ? RouteAck.fromPartial(object.routeAck)
+      : undefined;
+    message.fragment = (object.fragment !== undefined && object.fragment !== null)
+      ? Fragment.fromPartial(object.fragment)
+      : undefined;
+    message.pathProbe = (object.pathProbe !== undefined && object.pathProbe !== null)
+      ? PathProbe.fromPartial(object.pathProbe)
       : undefined;
     return message;
   },
@@ -4243,6 +4328,208 @@ export const RouteAck: MessageFns<RouteAck> = {
     const message = createBaseRouteAck();
     message.id = object.id ?? undefined;
     message.outcome = object.outcome ?? undefined;
+    return message;
+  },
+};
+
+function createBaseFragment(): Fragment {
+  return { id: undefined, index: undefined, count: undefined, data: undefined };
+}
+
+export const Fragment: MessageFns<Fragment> = {
+  encode(message: Fragment, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.index !== undefined) {
+      writer.uint32(16).uint32(message.index);
+    }
+    if (message.count !== undefined) {
+      writer.uint32(24).uint32(message.count);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(34).bytes(message.data);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Fragment {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFragment();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Fragment {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      index: isSet(object.index) ? globalThis.Number(object.index) : undefined,
+      count: isSet(object.count) ? globalThis.Number(object.count) : undefined,
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+    };
+  },
+
+  toJSON(message: Fragment): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.index !== undefined) {
+      obj.index = Math.round(message.index);
+    }
+    if (message.count !== undefined) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Fragment>): Fragment {
+    return Fragment.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Fragment>): Fragment {
+    const message = createBaseFragment();
+    message.id = object.id ?? undefined;
+    message.index = object.index ?? undefined;
+    message.count = object.count ?? undefined;
+    message.data = object.data ?? undefined;
+    return message;
+  },
+};
+
+function createBasePathProbe(): PathProbe {
+  return { id: undefined, padding: undefined };
+}
+
+export const PathProbe: MessageFns<PathProbe> = {
+  encode(message: PathProbe, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.padding !== undefined) {
+      writer.uint32(18).bytes(message.padding);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PathProbe {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePathProbe();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.padding = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): PathProbe {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      padding: isSet(object.padding) ? bytesFromBase64(object.padding) : undefined,
+    };
+  },
+
+  toJSON(message: PathProbe): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.padding !== undefined) {
+      obj.padding = base64FromBytes(message.padding);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<PathProbe>): PathProbe {
+    return PathProbe.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PathProbe>): PathProbe {
+    const message = createBasePathProbe();
+    message.id = object.id ?? undefined;
+    message.padding = object.padding ?? undefined;
     return message;
   },
 };

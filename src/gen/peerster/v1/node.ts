@@ -634,7 +634,8 @@ export interface VersionVectorEntry {
 export interface PacketCount {
   /**
    * The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-   * `search_request`, `search_reply`, `route_request`, `route_reply` or `route_ack`.
+   * `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `fragment` or `path_probe`. A
+   * packet that is split into fragments is counted only as those fragments.
    */
   kind: string;
   /** The number of datagrams that were received and successfully decoded. */

@@ -5,10 +5,9 @@ import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
-import type { Packet } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { withClusterHeader } from '../../../wire/cluster-header.js';
-import { type Bundle, encode } from '../../../wire/codec.js';
+import { encode, type WirePacket } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import { resolveNodeSettings } from '../options.js';
@@ -17,7 +16,7 @@ import type { MemoryDisk } from './memory-disk.js';
 import type { StdioNodeDriver } from './stdio-driver.js';
 
 /** A datagram in the emulator: either packet objects or their encoded bytes. */
-export type Datagram = Packet | Bundle | Uint8Array;
+export type Datagram = WirePacket | Uint8Array;
 
 /** Returns the bytes that a node in `cluster` puts on the wire. */
 export function encodeDatagram(datagram: Datagram, cluster?: string): Uint8Array {

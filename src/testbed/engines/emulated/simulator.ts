@@ -18,12 +18,14 @@ import type { Node } from '../../../core/node.js';
 import { clusterHeaderBytes } from '../../../core/protocol/cluster.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
+import { SAFE_PACKET_BYTES } from '../../../core/protocol/limits.js';
 import type { Packet } from '../../../core/protocol/packet.js';
 import { checkClusterHeader, withClusterHeader } from '../../../wire/cluster-header.js';
-import { type Bundle, countRumors, encode, encodedSize } from '../../../wire/codec.js';
+import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
-import { BundlingQueue, isDataPacket, receiveDatagram } from '../../../wire/endpoint.js';
+import { BundlingQueue, isDataPacket, receiveDatagram, receivePathPacket } from '../../../wire/endpoint.js';
 import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
+import { PathLayer } from '../../../wire/path-layer.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP, type LinkBehavior, roundToMicroseconds } from '../../scenario/links/link-rule.js';
@@ -92,7 +94,9 @@ export abstract class Simulator implements Outbox {
   /** Index of the node that is executing the current step. */
   protected current = 0;
   /** The packets that the current node has sent during the current step. */
-  private readonly outgoing = new BundlingQueue();
+  private readonly outgoing = new BundlingQueue(() => this.paths);
+  /** The path layers of the few nodes that have sent or received a large packet. */
+  private readonly pathLayers = new WeakMap<Node, PathLayer>();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
   /** Observers of raw datagrams. If there are any, all datagrams are encoded to bytes. */
@@ -208,12 +212,27 @@ export abstract class Simulator implements Outbox {
     if (packet === undefined) return;
     const { vectorVersion } = core;
     core.advanceTo(this.now);
-    if (program === undefined) receiveDatagram(core, packet as Packet | Bundle, peer, bytes);
+    if (program === undefined) this.receive(core, packet as WirePacket, peer, bytes);
     else program.receive(packet as Uint8Array, peer);
     this.finishStep(to, node, vectorVersion);
   }
 
-  private read(bytes: Uint8Array, from: Peer, node: Node): Packet | Bundle | undefined {
+  private receive(core: Node, packet: WirePacket, from: Peer, bytes: number): void {
+    if (isPathPacket(packet)) receivePathPacket(core, this.paths, packet, from, bytes);
+    else receiveDatagram(core, packet, from, bytes);
+  }
+
+  /** The path layer of the current node, which is created on first use. */
+  private get paths(): PathLayer {
+    const core = this.node(this.current);
+    let paths = this.pathLayers.get(core);
+    if (paths !== undefined) return paths;
+    paths = new PathLayer(core, (packet, to) => this.transmitWhole(packet, to, encodedSize(packet)));
+    this.pathLayers.set(core, paths);
+    return paths;
+  }
+
+  private read(bytes: Uint8Array, from: Peer, node: Node): WirePacket | undefined {
     const rejection = checkClusterHeader(bytes, node.cluster, from);
     if (rejection !== undefined) return void this.emit(rejection);
     const packet = this.decoded.read(bytes, node.peerDialect(from));
@@ -311,16 +330,24 @@ export abstract class Simulator implements Outbox {
     else this.outgoing.add(packet, to);
   }
 
-  sizeOf(packet: Packet | Bundle): number {
+  sizeOf(packet: WirePacket): number {
     return clusterHeaderBytes(this.options.cluster) + encodedSize(packet);
   }
 
   private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
-    if (this.datagramObservers.length === 0) return this.transmit(packet, to, this.sizeOf(packet));
-    const dialect = packet.kind === 'private' ? this.node(this.current).peerDialect(to) : 'course';
-    const bytes = withClusterHeader(encode(packet, dialect), this.options.cluster);
-    this.transmit(bytes, to, bytes.length);
+    const size = encodedSize(packet);
+    if (size <= SAFE_PACKET_BYTES || size <= this.paths.maxPacketBytes(to, size)) this.transmitWhole(packet, to, size);
+    else this.paths.sendFragments(encode(packet, 'course'), to);
   };
+
+  /** Sends a packet in one datagram. `size` is the size of the packet without the cluster header. */
+  private transmitWhole(packet: WirePacket, to: Peer, size: number): void {
+    const { cluster } = this.options;
+    if (this.datagramObservers.length === 0) return this.transmit(packet, to, clusterHeaderBytes(cluster) + size);
+    const dialect = packet.kind === 'private' ? this.node(this.current).peerDialect(to) : 'course';
+    const bytes = withClusterHeader(encode(packet, dialect), cluster);
+    this.transmit(bytes, to, bytes.length);
+  }
 
   /** Puts a datagram from the current node on a link. `bytes` is the size without IP and UDP headers. */
   transmit(datagram: Datagram, { port: to }: Peer, bytes: number): void {

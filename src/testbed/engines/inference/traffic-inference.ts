@@ -1,6 +1,7 @@
 // Passive monitoring of external nodes, which have no API to query. Each datagram is decoded once and updates the
 // inferred state of its sender and receiver: rumors, version vectors and routes. The packets are also translated into
 // the events that a built-in node would emit.
+
 import { toHex } from '../../../core/hashing/hash.js';
 import type { DropReason, Match, NodeEvent } from '../../../core/protocol/events.js';
 import {
@@ -12,7 +13,8 @@ import {
   type SearchReply,
 } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
-import { type Bundle, decode, unbundle } from '../../../wire/codec.js';
+import { decode, unbundle, type WirePacket } from '../../../wire/codec.js';
+import { Reassembler } from '../../../wire/fragments.js';
 import { counterLabelOf } from '../../../wire/packet-counters.js';
 import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
@@ -206,16 +208,19 @@ class PayloadCache {
 }
 
 /** The result of decoding a datagram: its packets, or the reason why it is invalid. */
-type Decoded = Packet | Bundle | DropReason;
+type Decoded = WirePacket | DropReason;
 
 /**
  * Decodes datagrams for packet observers. A node's dialect is detected from its Status packets. A private message can
  * be valid in both dialects, in which case the decoder prefers the result whose destination is a node in the network.
+ * Observers see a fragmented packet as one datagram, at the time of the fragment that completes it.
  */
 export class TrafficDecoder implements DatagramObserver {
   /** Indexes of the nodes that have sent a Status in the reference dialect. */
   private readonly references = new Set<number>();
   private observers: readonly PacketObserver[] = [];
+  private readonly sentFragments = new Reassembler<string>();
+  private readonly arrivedFragments = new Reassembler<string>();
   private lastBytes: Uint8Array | undefined;
   private lastDecoded: Decoded = 'malformed';
 
@@ -238,6 +243,10 @@ export class TrafficDecoder implements DatagramObserver {
 
   sent(at: number, from: number, to: number, bytes: Uint8Array): void {
     const decoded = this.read(from, bytes);
+    if (typeof decoded === 'object' && decoded.kind === 'fragment') {
+      const whole = this.sentFragments.add(decoded, `${from} ${to}`, at);
+      return whole instanceof Uint8Array ? this.sent(at, from, to, whole) : undefined;
+    }
     const datagram: ObservedDatagram = { at, from, to, bytes };
     for (const observer of this.observers) {
       if (typeof decoded === 'string') observer.unreadableSent?.(decoded, datagram);
@@ -247,6 +256,11 @@ export class TrafficDecoder implements DatagramObserver {
 
   arrived(at: number, from: number, to: number, bytes: Uint8Array, _sent: Uint8Array, isAltered: boolean): void {
     const decoded = this.read(from, bytes);
+    if (typeof decoded === 'object' && decoded.kind === 'fragment') {
+      // A packet that matches its ID is intact, whatever happened to its fragments.
+      const whole = this.arrivedFragments.add(decoded, `${from} ${to}`, at);
+      return whole instanceof Uint8Array ? this.arrived(at, from, to, whole, whole, false) : undefined;
+    }
     const datagram: ObservedDatagram = { at, from, to, bytes };
     for (const observer of this.observers) {
       if (typeof decoded === 'string') observer.unreadableArrived?.(decoded, datagram, isAltered);

@@ -80,10 +80,10 @@ function hasStrategyMessage(datagram: Uint8Array): boolean {
   return at + length < datagram.length;
 }
 
-/** Returns the number of rumors in a datagram. Only bundles need to be decoded. */
+/** Returns the number of rumors in a datagram. Only bundles and fragments need to be decoded. */
 export function countRumorsInDatagram(datagram: Uint8Array): number {
   const kind = datagramKind(datagram);
-  if (kind !== 'bundle') return kind === 'rumor' || kind === 'simple' ? 1 : 0;
+  if (kind !== 'bundle' && kind !== 'fragment') return kind === 'rumor' || kind === 'simple' ? 1 : 0;
   const decoded = decode(datagram, 'course');
   return typeof decoded === 'string' ? 0 : countRumors(decoded);
 }

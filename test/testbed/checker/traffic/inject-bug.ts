@@ -1,5 +1,5 @@
 import type { Packet } from '../../../../src/core/protocol/packet.js';
-import { decode, encode } from '../../../../src/wire/codec.js';
+import { decode, encode, isPathPacket } from '../../../../src/wire/codec.js';
 import type { MemoryNetwork, MemoryPeer } from '../../../support/memory-network.js';
 
 /**
@@ -19,7 +19,13 @@ export function injectBug(network: MemoryNetwork, index: number, { replace, igno
   const [send, attach] = [network.send.bind(network), network.attach.bind(network)];
   network.send = (bytes, from, to) => {
     const packet = decode(bytes, 'course');
-    if (from.index !== index || replace === undefined || typeof packet === 'string' || packet.kind === 'bundle')
+    if (
+      from.index !== index ||
+      replace === undefined ||
+      typeof packet === 'string' ||
+      packet.kind === 'bundle' ||
+      isPathPacket(packet)
+    )
       return send(bytes, from, to);
     for (const each of replace(packet, to)) send(each instanceof Uint8Array ? each : encode(each, 'course'), from, to);
   };
@@ -30,6 +36,7 @@ export function injectBug(network: MemoryNetwork, index: number, { replace, igno
         at.index === index &&
         typeof packet === 'object' &&
         packet.kind !== 'bundle' &&
+        !isPathPacket(packet) &&
         ignores?.(packet, from) === true
       )
         return;

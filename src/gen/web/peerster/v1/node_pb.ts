@@ -231,7 +231,8 @@ export const VersionVectorEntrySchema: GenMessage<VersionVectorEntry> = /*@__PUR
 export type PacketCount = Message<"peerster.v1.PacketCount"> & {
   /**
    * The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-   * `search_request`, `search_reply`, `route_request`, `route_reply` or `route_ack`.
+   * `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `fragment` or `path_probe`. A
+   * packet that is split into fragments is counted only as those fragments.
    *
    * @generated from field: string kind = 1;
    */

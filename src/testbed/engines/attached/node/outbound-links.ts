@@ -309,11 +309,11 @@ const NO_BYTES = new Uint8Array(0);
 
 /**
  * Returns the part of a datagram that the testbed needs to trace private messages and downloads. Each block of a data
- * reply is truncated to one byte. The result is empty for other kinds of packets.
+ * reply is truncated to one byte. Fragments are returned whole, and the result is empty for other kinds of packets.
  */
 function summarizeUnicast(bytes: Uint8Array): Uint8Array {
   const kind = datagramKind(bytes);
-  if (kind === 'private' || kind === 'data_request') return bytes;
+  if (kind === 'private' || kind === 'data_request' || kind === 'fragment') return bytes;
   const reply = kind === 'data_reply' ? decode(bytes, 'course') : undefined;
   if (typeof reply !== 'object' || reply.kind !== 'dataReply') return NO_BYTES;
   const more = reply.more.map(({ hashValue, data }) => ({ hashValue, data: data.subarray(0, 1) }));
