@@ -219,7 +219,10 @@ export class Sender implements Timer {
         session.isWaitingForPacer = true;
         break;
       }
-      if (!this.sendMissingRumor(session, transfer, origin.get(id) as Rumor)) break;
+      const rumor = origin.get(id);
+      // The rumor is being read from disk. Try again shortly, in the same way as after a pause for the rate limit.
+      if (rumor === undefined) session.isWaitingForPacer = true;
+      if (rumor === undefined || !this.sendMissingRumor(session, transfer, rumor)) break;
     }
     return true;
   }

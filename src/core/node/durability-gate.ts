@@ -31,6 +31,10 @@ export class DurabilityGate implements DurableLog {
     private readonly log: DurableLog,
   ) {}
 
+  get archive(): DurableLog['archive'] {
+    return this.log.archive;
+  }
+
   get persistedEnd(): number {
     return this.log.persistedEnd;
   }

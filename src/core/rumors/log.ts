@@ -211,6 +211,8 @@ export interface PositionedEntry {
  * background.
  */
 export interface DurableLog {
+  /** Access to the rumors that are still on disk after they have been evicted from memory. */
+  readonly archive?: RumorArchive | undefined;
   /**
    * The position below which all entries survive a crash. Later entries are hidden from readers, because a crash could
    * cause their positions to be reused for other messages.
@@ -251,6 +253,19 @@ export interface DurableLog {
   persistOrigin?(origin: RestoredOrigin): void;
   /** Deletes everything that is stored about a removed origin, except for its messages. */
   forgetOrigin?(name: string): void;
+}
+
+/** Reads evicted rumors from persistent storage in the background, so that they can still be sent to peers. */
+export interface RumorArchive {
+  /** Returns the ID from which the archive has all logged rumors of an origin, or Infinity if it has none. */
+  firstId(origin: string): number;
+  /**
+   * Returns an origin's first logged rumor whose ID is at least `id`. If the rumor is not cached, starts loading it and
+   * returns undefined. The caller must then try again later.
+   */
+  findFrom(origin: string, id: number): Rumor | undefined;
+  /** Permanently raises an origin's `firstId` to at least `id`, because messages below that ID may be missing. */
+  startAt(origin: string, id: number): void;
 }
 
 /** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */

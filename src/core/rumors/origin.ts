@@ -17,13 +17,15 @@ import { append, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
-import type { IdRange, RestoredMessages } from './log.js';
+import type { IdRange, RestoredMessages, RumorArchive } from './log.js';
 
 /** The gap-free sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
-  /** The lowest ID that can still be sent to peers. Earlier messages have been evicted. */
-  firstRetainedId = 1;
+  /** The lowest ID that is in memory. Earlier messages have been evicted, but may still be in `archive`. */
+  firstRecentId = 1;
+  /** The on-disk log, or undefined if the node has none. */
+  archive: RumorArchive | undefined;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
@@ -78,9 +80,17 @@ export class Origin {
     return this.nextId > 1 && !this.isStale;
   }
 
-  /** Whether the log contains a message of this origin. */
+  /** Whether the log contains a message of this origin, in memory or on disk. */
   get hasMessages(): boolean {
-    return this.nextMessageId > this.firstRetainedId;
+    return Math.max(this.nextMessageId, this.firstRecentId) > this.firstRetainedId;
+  }
+
+  /** The lowest ID that can still be sent to peers, either from memory or from disk. */
+  get firstRetainedId(): number {
+    const { archive, firstRecentId } = this;
+    return archive === undefined || firstRecentId === 1
+      ? firstRecentId
+      : Math.min(firstRecentId, archive.firstId(this.name));
   }
 
   /** This origin's version vector entry. The same object is returned until `nextId` changes. */
@@ -104,9 +114,7 @@ export class Origin {
    */
   get storedNextId(): number {
     const last = this.rumors.at(-1);
-    return last?.text === '' && last.raw !== undefined
-      ? Math.max(this.firstRetainedId, this.nextMessageId)
-      : this.nextId;
+    return last?.text === '' && last.raw !== undefined ? Math.max(this.firstRecentId, this.nextMessageId) : this.nextId;
   }
 
   /** The newest rumor with a payload, or undefined if there is none. */
@@ -119,9 +127,19 @@ export class Origin {
     return last?.text === '' ? this.rumors.at(-2) : last;
   }
 
-  /** Returns the rumor with this ID, or undefined if the rumor has not been received or has been evicted. */
+  /**
+   * Returns the rumor with this ID, or undefined if the rumor has not been received or is no longer retained. A rumor
+   * that is only on disk is loaded in the background, and the result is undefined until the load has finished.
+   */
   get(id: number): Rumor | undefined {
-    if (id >= this.nextId || id < this.firstRetainedId) return undefined;
+    if (id >= this.firstRecentId) return this.getRecent(id);
+    const next = this.findArchivedFrom(id);
+    return next === undefined || next.id === id ? next : rumor(this.name, id, '');
+  }
+
+  /** Like `get`, but returns undefined for a rumor that has been evicted from memory. */
+  getRecent(id: number): Rumor | undefined {
+    if (id >= this.nextId || id < this.firstRecentId) return undefined;
     return this.findStored(id) ?? rumor(this.name, id, '');
   }
 
@@ -150,7 +168,7 @@ export class Origin {
    */
   sendableEnd(from: number, dialect: Dialect, checksSignatures: boolean): number {
     const { impliedRange, lostRange } = this;
-    const last = dialect === 'reference' ? this.nextMessageId : this.nextId;
+    const last = dialect === 'reference' ? Math.max(this.nextMessageId, this.firstRecentId) : this.nextId;
     const end =
       impliedRange === undefined || checksSignatures || from >= impliedRange.to
         ? last
@@ -172,7 +190,7 @@ export class Origin {
   }
 
   /** Marks all IDs in the given range that have no message as possibly lost. */
-  markLost(from = this.firstRetainedId, to = this.nextId): void {
+  markLost(from = this.firstRecentId, to = this.nextId): void {
     const first = this.firstLost(from, to);
     this.lostRange = first < to ? { from: first, to } : undefined;
   }
@@ -203,7 +221,7 @@ export class Origin {
     if (found.id === from) this.markLost(from + 1, to);
     // Keep treating these IDs as lost. This node sent empty rumors in place of its lost messages, and the peer may only
     // have returned those.
-    if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRetainedId, to);
+    if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRecentId, to);
     return found.text !== '';
   }
 
@@ -222,7 +240,11 @@ export class Origin {
     if (text !== '' || raw !== undefined) return undefined;
     const { restored } = this;
     const next =
-      restored !== undefined && id < restored.lastId ? restored.findFrom(id) : this.rumors[this.lowerBound(id)];
+      id < this.firstRecentId
+        ? this.findArchivedFrom(id)
+        : restored !== undefined && id < restored.lastId
+          ? restored.findFrom(id)
+          : this.rumors[this.lowerBound(id)];
     return next?.raw === undefined ? undefined : next;
   }
 
@@ -232,7 +254,8 @@ export class Origin {
    */
   skipTo(nextId: number): void {
     this.nextId = nextId;
-    this.firstRetainedId = nextId;
+    this.firstRecentId = nextId;
+    this.archive?.startAt(this.name, nextId);
     this.rumors = [];
     this.evictedCount = 0;
     this.restored = this.lostRange = this.impliedRange = undefined;
@@ -257,12 +280,14 @@ export class Origin {
     this.freshness = freshness;
   }
 
-  /** Evicts all messages up to and including `id`. */
+  /** Evicts all messages up to and including `id` from memory. */
   evictThrough(id: number): void {
-    this.firstRetainedId = Math.max(this.firstRetainedId, id + 1);
-    if (this.lostRange !== undefined && this.lostRange.from < this.firstRetainedId)
-      this.markLost(this.firstRetainedId, this.lostRange.to);
-    if (this.restored !== undefined && this.restored.lastId < this.firstRetainedId) this.restored = undefined;
+    this.firstRecentId = Math.max(this.firstRecentId, id + 1);
+    if (this.lostRange !== undefined && this.lostRange.from < this.firstRecentId) {
+      this.archive?.startAt(this.name, Math.min(this.firstRecentId, this.lostRange.to));
+      this.markLost(this.firstRecentId, this.lostRange.to);
+    }
+    if (this.restored !== undefined && this.restored.lastId < this.firstRecentId) this.restored = undefined;
     this.evictedCount = this.lowerBound(id + 1);
     if (this.evictedCount * 2 <= this.rumors.length) return;
     this.rumors = this.rumors.slice(this.evictedCount);
@@ -271,13 +296,13 @@ export class Origin {
 
   /** Returns the retained messages whose IDs are at least `id`, excluding route rumors. */
   messagesFrom(id: number): readonly Rumor[] {
-    const restored = this.restored?.listFrom(Math.max(id, this.firstRetainedId)) ?? [];
+    const restored = this.restored?.listFrom(Math.max(id, this.firstRecentId)) ?? [];
     return [...restored, ...this.rumors.slice(this.lowerBound(id)).filter(({ text }) => text !== '')];
   }
 
   /** Loads the restored messages into memory, so that another message can be inserted among them. */
   private readRestored(restored: RestoredMessages): void {
-    this.rumors = [...restored.listFrom(this.firstRetainedId), ...this.rumors.slice(this.evictedCount)];
+    this.rumors = [...restored.listFrom(this.firstRecentId), ...this.rumors.slice(this.evictedCount)];
     this.evictedCount = 0;
     this.restored = undefined;
   }
@@ -296,9 +321,13 @@ export class Origin {
   private hasPayload(id: number): boolean {
     const { restored } = this;
     return (
-      id < this.firstRetainedId ||
+      id < this.firstRecentId ||
       (restored !== undefined && id <= restored.lastId ? restored.has(id) : this.get(id)?.text !== '')
     );
+  }
+
+  private findArchivedFrom(id: number): Rumor | undefined {
+    return id < this.firstRetainedId ? undefined : this.archive?.findFrom(this.name, id);
   }
 
   private findStored(id: number): Rumor | undefined {

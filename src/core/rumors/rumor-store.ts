@@ -104,6 +104,7 @@ export class RumorStore {
     // Before the restart, the node had already published messages with higher IDs than the lost ones.
     if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
+    for (const origin of this.origins) origin.archive = durable.archive;
     this.log.restore(entries);
     this.log.durable = durable;
   }
@@ -250,6 +251,7 @@ export class RumorStore {
     if (!isTrusted) this.countByDiscoveredPeers++;
     this.quota?.charge(from);
     const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length);
+    origin.archive = this.messageLog?.durable?.archive;
     this.origins = append(this.origins, origin);
     this.expiry?.onAdded(origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
@@ -378,7 +380,7 @@ export class RumorStore {
     );
   }
 
-  /** Evicts a rumor from its origin after the log has evicted it. The rumor can no longer be sent to peers. */
+  /** Evicts a rumor from its origin after the log has evicted it. Peers can then get the rumor only from disk. */
   onEvicted({ kind, origin, id }: LogEntry): void {
     if (kind === 'rumor') this.find(origin)?.evictThrough(id);
   }
@@ -436,7 +438,7 @@ export class RumorStore {
       return origin.name === this.context.origin ? 'recovered' : 'known';
     }
     if (rumor.text === '') return 'known';
-    const stored = origin.get(rumor.id);
+    const stored = origin.getRecent(rumor.id);
     if (stored === undefined || stored.text === rumor.text) return 'known';
     if (stored.text !== '') {
       if (this.context.outbox.wants('collision')) this.context.outbox.emit({ kind: 'collision', rumor, from });

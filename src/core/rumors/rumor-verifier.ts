@@ -212,7 +212,7 @@ export class RumorVerifier {
   private checkOld(arrival: Arrival): void {
     const { rumor, from, signature } = arrival;
     const origin = this.rumors.find(rumor.origin);
-    const stored = origin?.get(rumor.id);
+    const stored = origin?.getRecent(rumor.id);
     if (origin === undefined || stored === undefined || stored.text === rumor.text)
       return this.handler.handle(rumor, from);
     const isLost = origin.isLost(rumor) && (this.isGenuine(arrival) || this.isAnnouncedByPredecessor(rumor, origin));
@@ -228,7 +228,7 @@ export class RumorVerifier {
 
   /** Returns whether the previous stored rumor contains the hash of this rumor. */
   private isAnnouncedByPredecessor(rumor: Rumor, origin: Origin): boolean {
-    const before = origin.get(rumor.id - 1);
+    const before = origin.getRecent(rumor.id - 1);
     const hash = before && this.signatures.nextHash(before);
     return hash !== undefined && bytesEqual(hash, this.signatures.hash(rumor));
   }

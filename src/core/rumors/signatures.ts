@@ -107,7 +107,7 @@ export class RumorSigner {
     this.chains.bind(name, options.signatures.key, this.runId);
     for (const origin of origins.origins) this.chains.resume(origin);
     const own = origins.find(name);
-    const last = own?.get(own.nextId - 1);
+    const last = own?.getRecent(own.nextId - 1);
     // If this node's last rumor before the restart was a route rumor, only its ID was persisted. Sign the rumor again.
     if (last?.text === '') own?.append(this.sign(last));
   }
@@ -220,9 +220,9 @@ export class SignatureChains {
   }
 
   /** Returns whether the origin's last signed rumor has been evicted, so that the log no longer contains the key. */
-  hasLostKey({ name, firstRetainedId }: Origin): boolean {
+  hasLostKey({ name, firstRecentId }: Origin): boolean {
     const chain = this.chains.get(name);
-    return chain !== undefined && chain.signedId < firstRetainedId;
+    return chain !== undefined && chain.signedId < firstRecentId;
   }
 
   /** Returns the expected hash of an origin's next rumor, or undefined if that rumor must carry its own signature. */
@@ -269,7 +269,7 @@ export class SignatureChains {
   /** Returns the rumor whose signature covers `message`, or undefined if there is none or it has been evicted. */
   findSigned(message: Rumor, origin: Origin): Rumor | undefined {
     const { signatures } = this.options;
-    for (let each: Rumor | undefined = message; each !== undefined; each = origin.get(each.id - 1)) {
+    for (let each: Rumor | undefined = message; each !== undefined; each = origin.getRecent(each.id - 1)) {
       if (signatures.read(each) !== undefined) return each;
       if (signatures.nextHash(each) === undefined) return undefined;
     }

@@ -15,6 +15,7 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
 import { readRumorSignature } from '../../wire/rumor-signatures.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
+import { LogArchive } from './log/archive.js';
 import type { LogDisk, LogProgress, SyncMode } from './log/log-disk.js';
 import type { LogStore } from './log/log-store.js';
 import type { MetadataRecord } from './log/records.js';
@@ -36,6 +37,10 @@ const PROGRESS_INTERVAL_MS = 100;
 /** Maximum amount of data to buffer while the disk is full. Beyond this limit, the node stops accepting messages. */
 const MAX_BUFFERED_BYTES = 1_048_576;
 
+/** Size of the archive's cache per message that fits in memory, which gives 16 MiB with the default limits. */
+const ARCHIVE_CACHE_BYTES_PER_MESSAGE = 16;
+const MIN_ARCHIVE_CACHE_BYTES = 1_048_576;
+
 /**
  * Prefix of the metadata keys that store, for each origin, the range of route rumor IDs that were never received but
  * are implied by a signature. The origin's name follows the prefix.
@@ -55,6 +60,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   readonly isNewIncarnation: boolean;
   /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
+  readonly archive: LogArchive;
   private host: StorageHost | undefined;
   private readonly storedResponses: StoredResponses;
   /** The publish request in progress. Its result is saved together with the next message that this node publishes. */
@@ -85,7 +91,7 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   constructor(
     readonly name: string,
-    private readonly disk: Pick<LogDisk, 'recordProgress'>,
+    private readonly disk: LogDisk,
     private readonly store: LogStore,
     private readonly peerStore: PeerStore,
     private readonly options: NodeStorageOptions,
@@ -96,7 +102,14 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.isNewIncarnation) store.setMetadata(INCARNATION_KEY, newIncarnation());
     this.hasRenewed = this.isNewIncarnation;
     store.onFull = () => this.onDiskFull();
-    this.storedResponses = new StoredResponses(store.metadata);
+    this.storedResponses = new StoredResponses(store.metadata, options.retention.bytes);
+    this.archive = new LogArchive(disk, store, {
+      cacheBytes: Math.max(MIN_ARCHIVE_CACHE_BYTES, options.messages * ARCHIVE_CACHE_BYTES_PER_MESSAGE),
+      after: (ms, act) => clock.after(ms, act),
+      onUnreadable: (message) => options.onUnreadable?.(message),
+    });
+    // Damaged records were removed, and only the messages in memory are checked for the resulting holes.
+    if (restored?.losses === 'all') for (const [origin, id] of restored.nextIds) this.archive.startAt(origin, id);
     this.announcedEnd = store.end;
     this.nextOwnId = Math.max(store.nextIds.get(name) ?? 1, restored?.nextOwnId ?? 1);
     this.savedProgress = this.progress;
@@ -168,6 +181,8 @@ export class NodeStorage implements DurableLog, StorageControl {
     const isOwn = entry.receivedFrom === undefined;
     if (isOwn && raw !== undefined) this.recordSigningKey(id, raw);
     const metadata = isOwn ? this.takeRequest(id) : this.renewIncarnationFor(origin);
+    // The archive cannot locate a message that is logged after messages with higher IDs.
+    if (kind === 'rumor' && id < this.store.nextIdOf(origin)) this.archive.startAt(origin, id + 1);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
     const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw, cluster };
     if ((kind === 'rumor' || kind === 'gap') && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
@@ -267,6 +282,7 @@ export class NodeStorage implements DurableLog, StorageControl {
    * run a step.
    */
   async close(): Promise<void> {
+    this.archive.close();
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();
@@ -284,6 +300,7 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   private recordPeersPeriodically(): void {
     this.recordPeers();
+    this.archive.refresh(); // Saving metadata can also delete segments.
     this.peersTimer.start();
   }
 
@@ -337,6 +354,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.store.whenSaved((error) => {
       if (error !== undefined) return this.fail(error);
       this.savedProgress = progress;
+      this.archive.refresh();
       if (!this.progressTimer.isRunning) this.recordNewProgress();
       this.host?.onSaved();
     });
@@ -403,13 +421,25 @@ class Timer {
 const REQUEST_PREFIX = 'request/';
 
 /**
+ * Retention size that is required per stored result, in bytes. Every segment starts with a copy of all results and is
+ * at least eight times as large as that copy, so too many results would make a small log outgrow its limit.
+ */
+const RETAINED_BYTES_PER_RESPONSE = 2_048;
+/** Number of results that are stored regardless of the retention size. */
+const MIN_STORED_RESPONSES = 64;
+
+/**
  * Stores the results of publish requests as log metadata, so that retries are deduplicated across restarts. The oldest
- * results are evicted at the same limit as in memory.
+ * results are evicted at the same limit as in memory, or earlier if the log's retention size is small.
  */
 export class StoredResponses {
   private readonly responses: Map<string, StoredResponse>;
 
-  constructor(metadata: ReadonlyMap<string, string>) {
+  private readonly capacity: number;
+
+  constructor(metadata: ReadonlyMap<string, string>, retentionBytes = Number.POSITIVE_INFINITY) {
+    const affordable = Math.floor(retentionBytes / RETAINED_BYTES_PER_RESPONSE);
+    this.capacity = Math.min(LIMITS.requestIds, Math.max(MIN_STORED_RESPONSES, affordable));
     const found = [...metadata].flatMap(([key, value]) =>
       key.startsWith(REQUEST_PREFIX) ? [parseResponse(key, value)] : [],
     );
@@ -433,7 +463,8 @@ export class StoredResponses {
       { key: REQUEST_PREFIX + requestId, value: JSON.stringify([fingerprint, id, position, index, count]) },
     ];
     for (const oldest of this.responses.keys()) {
-      if (this.responses.size < LIMITS.requestIds || this.responses.has(requestId)) break;
+      // Evict at most two results at a time, so that the record stays small after the capacity has been lowered.
+      if (this.responses.size < this.capacity || this.responses.has(requestId) || metadata.length > 2) break;
       this.responses.delete(oldest);
       metadata.push({ key: REQUEST_PREFIX + oldest, value: undefined });
     }

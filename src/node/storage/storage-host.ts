@@ -39,7 +39,7 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly defaultName: string;
   /** Name of the node's cluster, if any. It must match the cluster in which the log was created. */
   readonly cluster?: string | undefined;
-  /** Number of recent messages to load into memory. Older messages stay on disk. */
+  /** Number of recent messages to load into memory. Older messages are read from disk when peers need them. */
   readonly messages: number;
   /** Path of the data directory, used only for display. */
   readonly directory: string;
@@ -53,6 +53,8 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly newIncarnation: () => string;
   /** Called at startup with a human-readable reason if saved messages may have been lost. */
   readonly onPossibleDataLoss: (reason: string) => void;
+  /** Called with a human-readable message if old messages cannot be read for peers. */
+  readonly onUnreadable?: (message: string) => void;
   /** Called with an error when the disk becomes full, and with undefined when space is available again. */
   readonly onFull: (error: PeersterError | undefined) => void;
 }

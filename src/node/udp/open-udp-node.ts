@@ -327,6 +327,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
             directory,
           },
         ),
+      onUnreadable: (message) => report('warn', message, { directory }),
       onFull: (error) =>
         report(
           error === undefined ? 'info' : 'warn',

@@ -26,8 +26,10 @@ interface StorageHarnessOptions {
 export class StorageHarness {
   /** Codes of the errors that the storage has reported through `onFailure`. */
   readonly failures: string[] = [];
+  /** The messages that the storage has reported through `onUnreadable`. */
+  readonly unreadable: string[] = [];
   readonly node: NodeHarness;
-  private readonly storage: NodeStorage;
+  readonly storage: NodeStorage;
   private readonly timers: (() => void)[] = [];
 
   constructor(
@@ -55,6 +57,7 @@ export class StorageHarness {
       newIncarnation: () => `incarnation ${random.next()}`,
       onPossibleDataLoss() {},
       onFull() {},
+      onUnreadable: (message) => void this.unreadable.push(message),
     });
     this.node = new NodeHarness({
       name: 'Ann',

@@ -211,6 +211,10 @@ class DirectoryFile implements LogFile {
     }
   }
 
+  readInBackground(at: number, target: Uint8Array, onDone: DiskCallback): void {
+    settle(this.file.read(Buffer.from(target.buffer, target.byteOffset, target.length), at), onDone);
+  }
+
   write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     settle(this.file.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), at), onDone);
   }
@@ -243,7 +247,7 @@ function syncDirectorySync(directory: string): void {
 }
 
 /** Syncs the entries of a directory. Does nothing on Windows, which neither supports nor requires this. */
-async function syncDirectory(directory: string): Promise<void> {
+export async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await open(directory);
   try {

@@ -6,8 +6,8 @@ import { invalidRequest } from '../../../core/protocol/errors.js';
 export type DiskCallback = (error: Error | null) => void;
 
 /**
- * The directory that contains a log's segment files, on a real or an emulated disk. Reads are synchronous and happen at
- * startup. Writes are asynchronous. Methods without a callback report errors by throwing.
+ * The directory that contains a log's segment files, on a real or an emulated disk. Reads at startup are synchronous.
+ * Later reads and all writes are asynchronous. Methods without a callback report errors by throwing.
  */
 export interface LogDisk {
   /** Identifier that changes at each boot of the machine, when unsynced writes may have been lost. Empty if unknown. */
@@ -55,6 +55,8 @@ export interface LogFile {
   readonly size: number;
   /** Fills `target` with the bytes at offset `at`. */
   read(at: number, target: Uint8Array): void;
+  /** Like `read`, but does not block the event loop. */
+  readInBackground(at: number, target: Uint8Array, onDone: DiskCallback): void;
   /**
    * Writes `bytes` at offset `at`. The caller must not modify `bytes` before `onDone` is called. After an error, any
    * part of the data may be in the file.

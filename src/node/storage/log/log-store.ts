@@ -126,6 +126,16 @@ export class LogStore {
     return this.state.nextIds;
   }
 
+  /** Returns the ID that follows an origin's last rumor in the log, or 1 if the log has no record of the origin. */
+  nextIdOf(origin: string): number {
+    return this.state.nextIdOf(origin);
+  }
+
+  /** The retained segments that can be read, oldest first. Each `end` covers only saved records. */
+  get savedSegments(): readonly SegmentInfo[] {
+    return this.segments.saved;
+  }
+
   /** The position that the next message will have. */
   get end(): number {
     return this.state.position;
@@ -319,6 +329,7 @@ export class LogStore {
     this.full = undefined;
     this.isSynced = isSynced;
     this.savedEnd = group.endPosition;
+    this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
     this.segments.removeOld(group.segment.number, this.groups.at(-1)?.end ?? 0, this.options.now());
     for (const { onSaved } of group.waiters) onSaved(undefined);
@@ -494,6 +505,8 @@ const MIN_RETAINED_SEGMENTS = 8;
 
 /** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
 class SegmentList {
+  /** The newest segment that is on disk, and the file offset at which its saved records end. */
+  lastSaved: Pick<SegmentInfo, 'number' | 'end'>;
   private readonly segments: SegmentInfo[];
   /**
    * Segment files to delete, oldest first. The order matters because recovery treats a gap between segments as
@@ -512,10 +525,18 @@ class SegmentList {
   constructor(
     private readonly disk: LogDisk,
     private readonly retention: Retention,
-    { segments }: LogContents,
+    { segments, last }: LogContents,
   ) {
+    this.lastSaved = { number: last?.number ?? 0, end: last?.at ?? 0 };
     this.segments = [...segments];
     this.lastNumber = segments.at(-1)?.number ?? 0;
+  }
+
+  get saved(): readonly SegmentInfo[] {
+    const { number, end } = this.lastSaved;
+    return this.segments
+      .filter((each) => each.number <= number)
+      .map((each) => (each.number === number ? { ...each, end } : each));
   }
 
   /** Total size of all segments except the newest. */
@@ -528,10 +549,10 @@ class SegmentList {
   }
 
   /** Registers a new segment, and records `previousBytes` as the final size of the preceding segment. */
-  add(segment: Omit<SegmentInfo, 'bytes'>, previousBytes: number): void {
+  add(segment: Omit<SegmentInfo, 'bytes' | 'end'>, previousBytes: number): void {
     const previous = this.segments.pop();
-    if (previous !== undefined) this.segments.push({ ...previous, bytes: previousBytes });
-    this.segments.push({ ...segment, bytes: 0 });
+    if (previous !== undefined) this.segments.push({ ...previous, bytes: previousBytes, end: previousBytes });
+    this.segments.push({ ...segment, bytes: 0, end: 0 });
   }
 
   /** Returns whether the newest segment has reached its size or age limit. */

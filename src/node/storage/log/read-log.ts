@@ -36,6 +36,8 @@ export interface SegmentInfo {
   /** Time at which the segment was created, in milliseconds since the Unix epoch. */
   readonly at: number;
   readonly bytes: number;
+  /** File offset at which the valid data of the segment ends. */
+  readonly end: number;
 }
 
 /** The result of reading a log from disk. */
@@ -81,10 +83,7 @@ function readLogInSteps(disk: LogDisk, reader: LogReader, messages: number): Gen
 }
 
 /** A segment that was found by following the `previous` links back from the newest segment. */
-interface ChainedSegment extends SegmentStart, SegmentInfo {
-  /** File offset at which the valid data of the segment ends. */
-  readonly end: number;
-}
+interface ChainedSegment extends SegmentStart, SegmentInfo {}
 
 class LogRecovery {
   private readonly state = new LogState();
@@ -270,6 +269,10 @@ export class LogState {
   /** The ID that follows each origin's last rumor. */
   get nextIds(): ReadonlyMap<string, number> {
     return new Map(Array.from(this.ends, ([origin, { nextId }]) => [origin, nextId]));
+  }
+
+  nextIdOf(origin: string): number {
+    return this.ends.get(origin)?.nextId ?? 1;
   }
 
   /** Updates the state for a message. Returns the position of the message, or undefined for a route rumor. */

@@ -186,7 +186,7 @@ function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
 }
 
 /** Reads the salt from the file header by taking a bitwise majority vote of its three copies. */
-function readSalt(bytes: Uint8Array): number {
+export function readSalt(bytes: Uint8Array): number {
   const [a, b, c] = [0, 4, 8].map((offset) => readUint32(bytes, MAGIC.length + offset)) as [number, number, number];
   return ((a & b) | (b & c) | (a & c)) >>> 0;
 }

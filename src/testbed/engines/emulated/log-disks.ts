@@ -211,6 +211,13 @@ export class VirtualLogDisk implements LogDisk {
     });
   }
 
+  read(file: VirtualFile, at: number, target: Uint8Array, onDone: DiskCallback): void {
+    this.after(0, () => {
+      file.read(at, target);
+      onDone(null);
+    });
+  }
+
   write(file: VirtualFile, at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     const write = { file, at, bytes };
     this.pending.add(write);
@@ -318,6 +325,10 @@ class VirtualFile implements LogFile {
 
   read(at: number, target: Uint8Array): void {
     this.visible.read(at, target);
+  }
+
+  readInBackground(at: number, target: Uint8Array, onDone: DiskCallback): void {
+    this.disk.read(this, at, target, onDone);
   }
 
   write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {

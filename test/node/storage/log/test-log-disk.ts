@@ -193,6 +193,13 @@ class TestLogFile implements LogFile {
     target.set(this.file.bytes.subarray(at, at + target.length));
   }
 
+  readInBackground(at: number, target: Uint8Array, onDone: DiskCallback): void {
+    this.disk.enqueue(() => {
+      this.read(at, target);
+      onDone(null);
+    });
+  }
+
   write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     this.disk.enqueue(() => {
       const taken = bytes.slice(0, this.disk.freeBytes);
