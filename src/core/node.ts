@@ -25,6 +25,8 @@ import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
 import type { FileSharing } from './files/files.js';
 import { DurabilityGate } from './node/durability-gate.js';
+import { History } from './node/history.js';
+import { Join } from './node/join.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
@@ -42,6 +44,7 @@ import {
   type Packet,
   type Receipt,
   type RouteControlPacket,
+  type Rumor,
   STANDARD_CAPABILITIES,
   type Status,
   type Want,
@@ -100,6 +103,8 @@ export class Node {
   private replicaTracker: ReplicaTracker | undefined;
   private readonly simpleMode: SimpleMode | undefined;
   private rumorReceiver: RumorReceiver | undefined;
+  /** Created when the node first exchanges history starts with a peer, or joins without the full history. */
+  private catchUp: { readonly history: History; readonly join: Join | undefined } | undefined;
   private unicastServices: UnicastServices | undefined;
   private routeDiscovery: RouteDiscovery | undefined;
   private routeRumors: RouteRumorTimer | undefined;
@@ -128,6 +133,7 @@ export class Node {
         },
         this,
       );
+    if (!simple && settings.joinHistory < LIMITS.maxRumorId && this.parts.rumors.origins.length === 0) this.startJoin();
     if (!simple) this.startAntiEntropy();
     if (!simple && this.strategyFactory.isEager) this.dissemination = this.strategyFactory.create(this.parts);
     if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
@@ -246,7 +252,8 @@ export class Node {
       if (packet.kind === 'rumor') this.parts.stalls?.onDropped(packet, 'busy');
       return this.drop('busy', from);
     }
-    if (packet.kind === 'rumor') return this.receiver.receive(packet, from);
+    if (packet.kind === 'rumor')
+      return this.mayBeDeclined(packet, from) ? this.drop('busy', from) : this.receiver.receive(packet, from);
     this.checkSignatures();
     if (packet.kind === 'status' || packet.kind === 'tree') this.parts.stalls?.onReport(packet, from);
     switch (packet.kind) {
@@ -282,6 +289,12 @@ export class Node {
   private wouldAppend(packet: Packet): boolean {
     if (packet.kind === 'rumor') return packet.id >= this.nextId(packet.origin);
     return packet.kind === 'simple' || (packet.kind === 'private' && packet.destination === this.name);
+  }
+
+  /** Returns whether a rumor must be ignored because this joining node has yet to decide which rumors it wants. */
+  private mayBeDeclined({ origin }: Rumor, from: Peer): boolean {
+    const { catchUp } = this;
+    return catchUp?.join !== undefined && (catchUp.join.holdsRumorsFrom(from) || catchUp.history.isDeclining(origin));
   }
 
   /** Ends an event-loop iteration. Verifies pending signatures and sends the batched acknowledgments. */
@@ -403,6 +416,7 @@ export class Node {
    * @throws PeersterError with code TOO_MANY_PEERS if the limit of configured peers has been reached.
    */
   addPeer(peer: Peer): PeerInfo | undefined {
+    this.catchUp?.join?.onPeerAdded();
     return this.parts.peers.add(peer);
   }
 
@@ -483,6 +497,20 @@ export class Node {
     }
   }
 
+  /**
+   * Gives up on an origin's missing rumors below `nextId`, and records the gap in the log. The skipped rumors are never
+   * delivered, even if they arrive later. Does nothing if no such rumor is missing.
+   *
+   * @param from The peer whose packet led to the decision, if any.
+   */
+  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer | undefined): void {
+    if (nextId <= origin.nextId) return;
+    if (origin.name === this.origin) this.sequenceRecovery?.onSkipping();
+    this.parts.rumors.skip(origin, nextId, reason, from);
+    // Buffered rumors have not been verified. The verifier takes them from the buffer when their predecessor arrives.
+    if (this.signer === undefined) this.receiver.releaseBuffered(origin.name);
+  }
+
   /** The reliable-delivery layer beneath the dissemination strategy. */
   get delivery(): Delivery {
     return this.strategy.delivery;
@@ -512,6 +540,16 @@ export class Node {
       signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastMessage);
     for (const origin of this.parts.rumors.origins) origin.isSigned = signer.chains.keyOf(origin.name) !== undefined;
     return signer;
+  }
+
+  private get history(): History {
+    this.catchUp ??= { history: new History(this.parts, this, this.receiver.signedRumors), join: undefined };
+    return this.catchUp.history;
+  }
+
+  private startJoin(): void {
+    const { history } = this;
+    this.catchUp = { history, join: new Join(this.parts, history) };
   }
 
   private get receiver(): RumorReceiver {
@@ -572,8 +610,11 @@ export class Node {
     if ((status.capabilities & Capability.query) !== 0 && this.settings.extensions !== 0)
       this.parts.outbox.send(this.parts.vector.withEntries([]), from);
     this.routeDiscovery?.onStatus(from);
-    if (status.receipt === undefined || this.settings.extensions === 0) this.compare(status, from);
-    else this.receiveReceipt(status.receipt, from);
+    this.catchUp?.join?.onStatus(status, from);
+    if (this.settings.extensions === 0) this.compare(status, from);
+    else if (status.history !== undefined) this.history.receive(status.history, from);
+    else if (status.receipt !== undefined) this.receiveReceipt(status.receipt, from);
+    else this.compare(status, from);
   }
 
   private receiveReceipt({ ranges, holder }: Receipt, from: Peer): void {

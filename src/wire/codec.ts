@@ -97,6 +97,7 @@ const FIELDS = Object.values(PACKET_FIELD_NUMBERS).reduce(
 );
 
 const reader = new ProtobufReader();
+const RUMOR_CODEC = { read: readRumor, write: writeRumor };
 
 /**
  * Size of the buffers that small datagrams share, in bytes. The size is modest because one retained datagram keeps its
@@ -170,7 +171,7 @@ function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
     case PACKET_FIELD_NUMBERS.rumor:
       return readRumor(reader);
     case PACKET_FIELD_NUMBERS.status:
-      return readStatus(reader);
+      return readStatus(reader, RUMOR_CODEC);
     case PACKET_FIELD_NUMBERS.bundle:
       return readBundle(reader);
     case PACKET_FIELD_NUMBERS.tree:
@@ -234,7 +235,7 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
     case 'rumor':
       return writeRumor(packet, target, offset);
     case 'status':
-      return writeStatus(packet, target, offset);
+      return writeStatus(packet, RUMOR_CODEC, target, offset);
     case 'bundle':
       return writeBundle(packet, target, offset);
     case 'tree':

@@ -4,6 +4,7 @@ import type { DropReason } from '../core/protocol/events.js';
 import {
   ALL_ORIGINS,
   type Fingerprints,
+  type HistoryMessage,
   LISTED_ORIGINS,
   type MessageRange,
   type RangeFingerprint,
@@ -13,6 +14,7 @@ import {
   type Want,
   want,
 } from '../core/protocol/packet.js';
+import { type RumorCodec, readHistory, writeHistory } from './history-message.js';
 import { STATUS_RANGE_FIELD, type StatusRange } from './message-format.js';
 import {
   beginLengthDelimitedField,
@@ -38,7 +40,8 @@ const FINGERPRINTS = 0xaa;
 const NAME = 0xb2;
 const WANTS_NAME = 0xb8;
 const RECEIPT = 0x11a;
-const KNOWN = (0b1111_1111 << 16) | 0b110;
+const HISTORY = 0xf2;
+const KNOWN = (1 << 30) | (0b1111_1111 << 16) | 0b110;
 
 const IDENTIFIER = 0x0a;
 const NEXT_ID = 0x10;
@@ -46,9 +49,9 @@ const WANT_KNOWN = 0b110;
 
 /**
  * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are mutually
- * exclusive.
+ * exclusive, or if it has a History message of an unknown kind.
  */
-export function readStatus(reader: ProtobufReader): Status | DropReason {
+export function readStatus(reader: ProtobufReader, rumors: RumorCodec): Status | DropReason {
   const wants: Want[] = [];
   let route: string | undefined;
   let capabilities = 0;
@@ -60,6 +63,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   let name: string | undefined;
   let wantsName = false;
   let receipt: Receipt | undefined;
+  let history: HistoryMessage | 'unknown' | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === WANT) wants.push(readWant(reader));
@@ -73,9 +77,10 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
     else if (tag === NAME) name = reader.name();
     else if (tag === WANTS_NAME) wantsName = reader.uint32() !== 0;
     else if (tag === RECEIPT) receipt = readReceipt(reader);
+    else if (tag === HISTORY) history = readHistory(reader, rumors) ?? 'unknown';
     else reader.skip(tag, KNOWN);
   }
-  if (listed && range !== undefined) return 'bad-status';
+  if ((listed && range !== undefined) || history === 'unknown') return 'bad-status';
   const scope = listed ? LISTED_ORIGINS : (range ?? ALL_ORIGINS);
   return {
     kind: 'status',
@@ -89,6 +94,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
     name,
     wantsName,
     receipt,
+    history,
   };
 }
 
@@ -108,8 +114,8 @@ function readWant(reader: ProtobufReader): Want {
 
 /**
  * Returns the encoded size of a simple Status, or undefined if the Status has a route, range, challenge, response,
- * fingerprints, receipt or name fields. The size is computed without encoding the packet, because the emulator calls
- * this function millions of times.
+ * fingerprints, name, history or receipt fields. The size is computed without encoding the packet, because the emulator
+ * calls this function millions of times.
  */
 export function plainStatusSize({
   want: wants,
@@ -122,6 +128,7 @@ export function plainStatusSize({
   name,
   wantsName,
   receipt,
+  history,
 }: Status): number | undefined {
   if (
     route !== undefined ||
@@ -131,6 +138,7 @@ export function plainStatusSize({
     name !== undefined ||
     wantsName ||
     receipt !== undefined ||
+    history !== undefined ||
     scope.kind === 'range'
   )
     return undefined;
@@ -144,7 +152,7 @@ function wantSize({ identifier, nextId }: Want): number {
   return bytesFieldSize(2 + varintSize(name) + name + varintSize(nextId));
 }
 
-export function writeStatus(message: Status, target: Uint8Array, offset: number): number {
+export function writeStatus(message: Status, rumors: RumorCodec, target: Uint8Array, offset: number): number {
   let end = offset;
   for (let i = 0; i < message.want.length; i++) end = writeWant(message.want[i] as Want, target, end);
   if (message.route !== undefined) end = writeTextField(target, end, ROUTE, message.route);
@@ -158,6 +166,10 @@ export function writeStatus(message: Status, target: Uint8Array, offset: number)
   }
   if (message.name !== undefined) end = writeTextField(target, end, NAME, message.name);
   if (message.wantsName) end = writeUintField(target, end, WANTS_NAME, 1);
+  if (message.history !== undefined) {
+    const body = beginLengthDelimitedField(target, end, HISTORY);
+    end = endLengthDelimitedField(target, body, writeHistory(message.history, rumors, target, body));
+  }
   return message.receipt === undefined ? end : writeReceipt(message.receipt, target, end);
 }
 

@@ -29,7 +29,9 @@ describe('capabilities', () => {
   test("a Status packet announces the node's capabilities unless extensions are disabled", () => {
     const announced = (extensions: number) =>
       new NodeHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;
-    expect(announced(1)?.capabilities).toBe(Capability.bundles | Capability.routes | Capability.fragments);
+    expect(announced(1)?.capabilities).toBe(
+      Capability.bundles | Capability.routes | Capability.history | Capability.fragments,
+    );
     expect(announced(0)?.capabilities).toBe(0);
   });
 

@@ -19,7 +19,7 @@ import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import { ImpliedRangeFetcher } from './implied-range-fetcher.js';
 import { type DeliveryListener, Sender } from './sender.js';
-import { fullStatusFor, probeUnvalidatedPeer } from './statuses.js';
+import { fullStatusFor, offerHistory, probeUnvalidatedPeer } from './statuses.js';
 import { type Gap, MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
 
 /** Lets a dissemination strategy override the default repair actions for a Status. */
@@ -157,6 +157,11 @@ export class Delivery {
     this.sender.close(session);
   }
 
+  /** Forgets which rumors of an origin were sent to a peer, because the peer could not accept them before a gap. */
+  forgetSent(origin: Origin, peer: Peer): void {
+    this.parts.peers.find(peer)?.session?.removeOrigin(origin);
+  }
+
   /** Discards the rumors in flight and all other state of an origin, so that its slot can be reused. */
   removeOrigin(origin: Origin): void {
     for (const session of this.sender.sessions) session.removeOrigin(origin);
@@ -198,6 +203,7 @@ export class Delivery {
     if (comparison.implied !== undefined)
       for (const origin of comparison.implied) (this.fetcher ??= new ImpliedRangeFetcher(this.parts)).fetch(origin);
     if (comparison.declined !== undefined) for (const origin of comparison.declined) this.onDeclined(origin, neighbor);
+    if (comparison.discarded !== undefined) offerHistory(this.parts, comparison.discarded, peer);
     if (neighbor.session === undefined && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);
     const acknowledged = neighbor.session === undefined ? [] : this.takeAcknowledged(neighbor.session, comparison);
     const session = this.sender.open(peer) as Session;

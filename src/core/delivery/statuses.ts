@@ -3,7 +3,14 @@
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import { clusterHeaderBytes } from '../protocol/cluster.js';
 import type { Peer } from '../protocol/context.js';
-import { Capability, type Rumor, type Status } from '../protocol/packet.js';
+import {
+  Capability,
+  type HistoryRange,
+  historyStatus,
+  MAX_HISTORY_RANGES,
+  type Rumor,
+  type Status,
+} from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 
@@ -30,6 +37,40 @@ export function challengeStatusFor(parts: NodeComponents, peer: Peer): Status {
  */
 export function endOfSendableRange({ peers }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
   return origin.sendableEnd(from, peers.dialect(peer), peers.hasCapability(peer, Capability.signatures));
+}
+
+/** Returns the IDs of an origin that this node can send to a peer that wants the rumors from `wantedId` on. */
+export function describeHistory(parts: NodeComponents, name: string, wantedId: number, peer: Peer): HistoryRange {
+  const origin = parts.rumors.find(name);
+  const firstId = origin?.firstRetainedId ?? 1;
+  const end = origin === undefined ? 1 : endOfSendableRange(parts, origin, Math.max(firstId, wantedId), peer);
+  const publishedAt = origin && parts.rumors.expiry?.publishedAt(origin);
+  return { origin: name, firstId, nextId: Math.max(firstId, end), anchor: undefined, publishedAt };
+}
+
+/**
+ * Tells a peer where this node's history starts, for origins whose discarded rumors the peer is missing (H1). If there
+ * are too many origins for one packet, a random run of them is chosen.
+ */
+export function offerHistory(parts: NodeComponents, origins: readonly Origin[], peer: Peer): void {
+  const { context, peers, vector } = parts;
+  if (!peers.hasCapability(peer, Capability.history)) return;
+  const first = origins.length > MAX_HISTORY_RANGES ? context.random.below(origins.length) : 0;
+  const ranges = Array.from({ length: Math.min(origins.length, MAX_HISTORY_RANGES) }, (_, step) =>
+    describeHistory(parts, (origins[(first + step) % origins.length] as Origin).name, 1, peer),
+  );
+  context.outbox.send(historyStatus('offer', ranges, vector.capabilities), peer);
+}
+
+/**
+ * Sends the version vector to a peer, which replies with the rumors that this node is missing. If the peer's
+ * capabilities are unknown, the Status also asks for them.
+ */
+export function solicitStatus(parts: NodeComponents, peer: Peer): void {
+  const status = fullStatusFor(parts, peer);
+  const asksCapabilities = status.capabilities !== 0 && !parts.peers.isDialectKnown(peer);
+  const capabilities = status.capabilities | (asksCapabilities ? Capability.query : 0);
+  parts.context.outbox.send({ ...status, capabilities }, peer);
 }
 
 /**

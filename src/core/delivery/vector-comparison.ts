@@ -25,6 +25,8 @@ export class VectorComparison {
   readonly nextIds: (number | undefined)[] = [];
   /** The origins for which the peer is missing rumors. Origins that appear in the peer's Status come first. */
   readonly behind: Gap[] = [];
+  /** The origins for which the peer is missing rumors that this node has discarded, or undefined if there are none. */
+  discarded: Origin[] | undefined = undefined;
   /** Index in `behind` of the first origin that the Status does not list. */
   readonly unlistedFrom: number;
   /** Total number of rumors that the peer is missing. */
@@ -84,6 +86,7 @@ export class VectorComparison {
   }
 
   private addBehind(origin: Origin, from: number): void {
+    if (from < origin.firstRetainedId) return void (this.discarded ??= []).push(origin);
     const count = endOfSendableRange(this.parts, origin, from, this.from) - from;
     // A signed rumor has skipped many route rumor IDs. A peer that does not verify signatures would first need all of
     // those route rumors (K14).
@@ -93,7 +96,7 @@ export class VectorComparison {
       if (count <= 0 || (this.status.scope.kind === 'listed' && from > 1 && from >= origin.impliedRange.from))
         (this.implied ??= []).push(origin);
     }
-    if (count <= 0 || from < origin.firstRetainedId) return;
+    if (count <= 0) return;
     this.behind.push({ origin, from });
     this.behindCount += origin.impliedRange === undefined ? count : 1;
   }

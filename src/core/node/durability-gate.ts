@@ -77,7 +77,7 @@ export class DurabilityGate implements DurableLog {
   send(packet: Packet, to: Peer): void {
     if (this.delayed === undefined || !revealsOwnData(packet, this.origin)) this.outbox.send(packet, to);
     else if (this.log.full === undefined) this.delayed.push({ packet, to });
-    else if (packet.kind === 'status' && packet.fingerprints === undefined)
+    else if (packet.kind === 'status' && packet.fingerprints === undefined && packet.history === undefined)
       this.outbox.send(this.withoutUnsynced(packet), to);
   }
 
@@ -111,6 +111,7 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     case 'simple':
       return packet.originalName === nodeNameOf(own);
     case 'status':
+      if (packet.history !== undefined) return packet.history.ranges.some(({ origin }) => origin === own);
       return packet.fingerprints !== undefined || packet.want.some(({ identifier }) => identifier === own);
     case 'tree':
       return packet.entries.some(({ origin }) => origin === own);

@@ -21,7 +21,7 @@ import { RoutingTable } from '../unicast/routing-table.js';
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
 export class RumorReceiver {
   readonly routes: RoutingTable;
-  private readonly signedRumors: RumorVerifier | undefined;
+  readonly signedRumors: RumorVerifier | undefined;
   private nameConflictDetector: NameConflictDetector | undefined;
   /**
    * The last route rumor from a peer whose dialect is unknown (see `isAmbiguous`). `ambiguousCount` is the number of

@@ -72,6 +72,11 @@ export const LIMITS = {
    * further ahead are dropped.
    */
   reorderWindow: 1_024,
+  /**
+   * Maximum number of origins for which a node is looking for a rumor that a neighbor has discarded. Other origins wait
+   * their turn. Peers that are neither configured nor cluster members may use half of this limit.
+   */
+  historyWaits: 1_024,
   /** Maximum number of configured peers. */
   configuredPeers: 65_536,
   /**

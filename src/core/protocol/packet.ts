@@ -103,6 +103,32 @@ export interface Fingerprints {
   readonly ranges: readonly RangeFingerprint[];
 }
 
+/** The IDs of one origin that a node can send. In a request, both IDs are the first ID that the node wants. */
+export interface HistoryRange {
+  readonly origin: string;
+  readonly firstId: number;
+  /** The ID after the last rumor. Equal to `firstId` if the node has no rumors of the origin. */
+  readonly nextId: number;
+  /** A signed rumor within the range, at which the receiver can restart the origin's hash chain. */
+  readonly anchor: Rumor | undefined;
+  /** Publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
+  readonly publishedAt: number | undefined;
+}
+
+/** A request or reply about the rumors that a node still has. See node/history.ts. */
+export interface HistoryMessage {
+  /**
+   * An `offer` answers a `query` or a Status, and a `start` answers a `fetch`. A `list` asks for the version vector
+   * entries whose names follow `after`.
+   */
+  readonly kind: 'offer' | 'query' | 'fetch' | 'start' | 'list';
+  readonly ranges: readonly HistoryRange[];
+  readonly after: string;
+}
+
+/** Maximum number of ranges in a `HistoryMessage`, which bounds the work and the replies that one packet can cause. */
+export const MAX_HISTORY_RANGES = 32;
+
 /** A packet that carries all or part of the sender's version vector. A Status also acknowledges rumors. */
 export interface Status {
   readonly kind: 'status';
@@ -130,6 +156,8 @@ export interface Status {
   readonly wantsName: boolean;
   /** A receipt or a request for one. Sent only to peers that announced `Capability.routes`. */
   readonly receipt: Receipt | undefined;
+  /** Replaces the version vector. Sent only to peers that announced `Capability.history`. */
+  readonly history: HistoryMessage | undefined;
 }
 
 /** A confirmation that a node has stored messages, or a request for such a confirmation. */
@@ -315,12 +343,14 @@ export const Capability = {
   routes: 8,
   /** Set in a single Status to ask a peer that supports route repair to announce its capabilities immediately. */
   query: 16,
+  /** The node states where its history of an origin starts, and skips rumors that no neighbor has. */
+  history: 32,
   /** The node reassembles fragments and acknowledges path probes. */
   fragments: 64,
 } as const;
 
 /** The capabilities that do not depend on a node's strategy or keys. Every member of a cluster has them. */
-export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes | Capability.fragments;
+export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes | Capability.history | Capability.fragments;
 
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
 const STRATEGY_ID_MASK = 0x7f_ff00;
@@ -390,6 +420,7 @@ export function status(
     name: undefined,
     wantsName: false,
     receipt: undefined,
+    history: undefined,
   };
 }
 
@@ -400,6 +431,16 @@ export function addressValidationStatus(
   capabilities: number,
 ): Status {
   return { ...status([], LISTED_ORIGINS, capabilities), challenge, response };
+}
+
+/** Creates a Status that covers no origins and only carries a `HistoryMessage`. */
+export function historyStatus(
+  kind: HistoryMessage['kind'],
+  ranges: readonly HistoryRange[],
+  capabilities: number,
+  after = '',
+): Status {
+  return { ...status([], LISTED_ORIGINS, capabilities), history: { kind, ranges, after } };
 }
 
 /** Creates a Status that carries fingerprints of the sender's version vector instead of entries. */

@@ -252,6 +252,27 @@ export const SETTING_DEFINITIONS = {
     min: 0,
     max: 60_000,
   },
+  historyTimeout: {
+    unit: 'ms',
+    description:
+      'Time that a node waits for other neighbors to supply a rumor that one neighbor has discarded. ' +
+      'The node then skips to the oldest rumor on offer and reports a gap. ' +
+      'It does not wait if all neighbors have discarded the rumor, and waits up to 12 times as long while one still offers it. ' +
+      'Higher values avoid gaps during short outages of a neighbor, but delay the messages that follow a gap.',
+    default: 5_000,
+    min: 100,
+    max: 3_600_000,
+  },
+  joinHistory: {
+    unit: 'rumors',
+    description:
+      'Number of most recent rumors per origin that a node fetches if it starts without stored messages. ' +
+      'The node reports older rumors as a gap. ' +
+      'The default fetches all history. Set to 0 to receive only new messages.',
+    default: LIMITS.maxRumorId,
+    min: 0,
+    max: LIMITS.maxRumorId,
+  },
   maxLogEntries: {
     unit: 'messages',
     description:

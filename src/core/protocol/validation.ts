@@ -3,7 +3,16 @@
 import { limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
-import { MAX_RECEIPT_RANGES, type Packet, type RangeFingerprint, type Receipt } from './packet.js';
+import {
+  type HistoryMessage,
+  type HistoryRange,
+  MAX_HISTORY_RANGES,
+  MAX_RECEIPT_RANGES,
+  type Packet,
+  type RangeFingerprint,
+  type Receipt,
+  rumor,
+} from './packet.js';
 import { utf8Length } from './utf8.js';
 
 /**
@@ -28,6 +37,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       return undefined;
     case 'status':
       if (packet.receipt !== undefined && !isValidReceipt(packet.receipt)) return 'bad-status';
+      if (packet.history !== undefined && !isValidHistory(packet.history)) return 'bad-status';
       if (packet.name !== undefined && !isValidName(packet.name)) return 'bad-name';
       return packet.fingerprints?.ranges.every(hasValidBounds) === false ? 'bad-name' : undefined;
     case 'simple':
@@ -52,6 +62,21 @@ function isValidReceipt({ ranges, holder }: Receipt): boolean {
     (holder === undefined || isValidName(holder)) &&
     ranges.every(({ origin, firstId, lastId }) => isValidName(origin) && firstId >= 1 && firstId <= lastId)
   );
+}
+
+function isValidHistory({ ranges, after }: HistoryMessage): boolean {
+  return ranges.length <= MAX_HISTORY_RANGES && utf8Length(after) <= LIMITS.nameBytes && ranges.every(isValidRange);
+}
+
+function isValidRange({ origin, firstId, nextId, anchor }: HistoryRange): boolean {
+  if (!isValidOrigin(origin) || firstId < 1 || firstId > nextId || nextId > LIMITS.maxRumorId + 1) return false;
+  if (anchor === undefined) return true;
+  return anchor.origin === origin && anchor.id >= firstId && anchor.id < nextId && validatePacket(anchor) === undefined;
+}
+
+/** Returns whether a rumor may have this origin. */
+export function isValidOrigin(origin: string): boolean {
+  return validatePacket(rumor(origin, 1, '')) === undefined;
 }
 
 /** Returns whether a name may appear in a packet. */

@@ -57,9 +57,7 @@ export class RumorVerifier {
     const signature = this.signatures.read(received);
     if (!this.chains.mustBeSigned(received.origin)) {
       if (signature === undefined) return received;
-      const origin = this.rumors.find(received.origin);
-      // Only a route remains of evicted messages and of a reference node's route rumors. A gap alone proves nothing.
-      if (origin !== undefined && (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined))
+      if (this.hasUnsignedRumors(received.origin))
         return rumor(received.origin, received.id, received.text, undefined, received.cluster);
     }
     const arrival = { rumor: received, from, signature };
@@ -67,6 +65,13 @@ export class RumorVerifier {
     if (others === undefined) this.arrivals.set(received.origin, [arrival]);
     else others.push(arrival);
     return undefined;
+  }
+
+  /** Returns whether this node has accepted rumors of an origin for which it has no key. */
+  private hasUnsignedRumors(name: string): boolean {
+    const origin = this.rumors.find(name);
+    // Only a route remains of evicted messages and of a reference node's route rumors. A gap alone proves nothing.
+    return origin !== undefined && (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined);
   }
 
   get hasPending(): boolean {
@@ -80,6 +85,40 @@ export class RumorVerifier {
     for (let rest of arrivals.values()) {
       while (rest.length > 0) rest = this.checkAll(rest);
     }
+  }
+
+  /** Returns whether an origin's signatures are checked against a key that this node already has. */
+  isKeyKnown(name: string): boolean {
+    return this.chains.mustBeSigned(name);
+  }
+
+  /** Returns whether an origin signs its rumors, given the anchors that peers have offered for it. */
+  isSigned(name: string, anchors: readonly Rumor[]): boolean {
+    const { signatures } = this;
+    if (this.chains.mustBeSigned(name)) return true;
+    if (this.hasUnsignedRumors(name)) return false;
+    return anchors.some((anchor) => (signatures.read(anchor) ?? signatures.nextHash(anchor)) !== undefined);
+  }
+
+  /** Returns whether a rumor has a valid signature of its own. A forged signature is reported as a dropped rumor. */
+  checkAnchor(rumor: Rumor, from: Peer): boolean {
+    const arrival = { rumor, from, signature: this.signatures.read(rumor) };
+    if (this.isGenuine(arrival)) return true;
+    if (arrival.signature !== undefined) this.refuse(arrival, 'forged');
+    return false;
+  }
+
+  /**
+   * Restarts an origin's hash chain after a gap, at a rumor that passed `checkAnchor`.
+   *
+   * @param isWanted Whether to accept the rumor. If false, the rumor is the last one in the gap.
+   */
+  restartChain(rumor: Rumor, from: Peer, isWanted: boolean): void {
+    const signature = this.signatures.read(rumor) as RumorSignature;
+    (this.rumors.find(rumor.origin) as Origin).isSigned = true;
+    this.chains.restart(rumor.origin, signature);
+    if (isWanted) this.checkSeries([{ rumor, from, signature }], []);
+    else this.link(rumor, signature);
   }
 
   /**

@@ -11,7 +11,7 @@
 // Status cannot exhaust the ID space.
 
 import type { Context } from '../protocol/context.js';
-import type { Status } from '../protocol/packet.js';
+import type { Rumor, Status } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import type { RumorStore } from './rumor-store.js';
@@ -38,7 +38,11 @@ interface RecoveryStart {
 /** Determines the first unused rumor ID of a node that may have restarted. */
 export class SequenceRecovery implements Timer {
   isSettled: boolean;
-  private readonly startedAt: number;
+  /** Time from which the maximum wait is measured, in monotonic milliseconds. */
+  private startedAt: number;
+  private hasAwaitedHistory = false;
+  /** Messages with unconfirmed IDs that a gap has removed from this node's origin. They must be republished. */
+  private displaced: readonly Rumor[] | undefined;
   /** The next unused ID that was recorded outside the log (`RecoveryStart.nextOwnId`). */
   private readonly restoredNextId: number;
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
@@ -136,6 +140,28 @@ export class SequenceRecovery implements Timer {
     this.reissueSoon();
   }
 
+  /**
+   * Handles a peer's report that it has discarded some of this node's earlier rumors. The startup wait is prolonged
+   * once, so that the node can skip those rumors and receive the later ones.
+   */
+  onHistoryMissing(): void {
+    if (this.isSettled || this.hasAwaitedHistory) return;
+    const { now, settings, timers } = this.context;
+    this.hasAwaitedHistory = true;
+    this.claimedNextId = Math.max(this.claimedNextId, this.nextId + 1);
+    this.startedAt = now + 2 * settings.historyTimeout;
+    timers.arm(this, this.startedAt);
+  }
+
+  /** Handles a gap in this node's own rumors, whose IDs are therefore in use. Call this method before skipping. */
+  onSkipping(): void {
+    if (!this.isSettled) return this.extendWait();
+    if (this.unconfirmedFrom === 0) return;
+    this.displaced = this.listIssued();
+    this.conflictingIds = 'all';
+    this.reissueSoon();
+  }
+
   /** Records that a peer has a different message under one of this node's IDs. */
   onConflict(id: number): void {
     if (this.unconfirmedFrom === 0 || id < this.unconfirmedFrom || id > this.unconfirmedTo) return;
@@ -161,6 +187,11 @@ export class SequenceRecovery implements Timer {
     this.rumors.skipOwnIds(this.restoredNextId);
     this.context.timers.disarm(this);
     this.publisher.onSettled();
+  }
+
+  private listIssued(): readonly Rumor[] {
+    const stored = this.rumors.find(this.context.name)?.messagesFrom(this.unconfirmedFrom) ?? [];
+    return [...(this.displaced ?? []), ...stored];
   }
 
   private get isBehind(): boolean {
@@ -190,7 +221,7 @@ export class SequenceRecovery implements Timer {
   private reissueSoon(): void {
     const { now, timers } = this.context;
     const { idRecoveryTimeout } = this.context.settings;
-    if (idRecoveryTimeout === 0 && !this.isBehind) return this.reissue();
+    if (idRecoveryTimeout === 0 && !this.isBehind && this.displaced === undefined) return this.reissue();
     this.reissueDeadline ??= now + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
     timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));
   }
@@ -200,12 +231,12 @@ export class SequenceRecovery implements Timer {
    * with the same name would keep republishing in response to each other.
    */
   private reissue(): void {
-    const { conflictingIds, unconfirmedFrom, unconfirmedTo, earlierIds } = this;
+    const { conflictingIds, unconfirmedTo, earlierIds } = this;
     if (conflictingIds === undefined) return;
-    const issued = this.rumors.find(this.context.name)?.messagesFrom(unconfirmedFrom) ?? [];
+    const issued = this.listIssued();
     const isTaken = (id: number): boolean => conflictingIds === 'all' || conflictingIds.has(id);
     const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
-    this.conflictingIds = undefined;
+    this.conflictingIds = this.displaced = undefined;
     this.confirm();
     for (const { text } of messages) this.publisher.publish(text);
   }

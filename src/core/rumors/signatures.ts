@@ -81,7 +81,7 @@ export const EMPTY_HASH = new Uint8Array(0);
  * Maximum number of messages that can share one signature. The limit bounds how far back a node must search for the
  * signature after a restart or a suspected fork.
  */
-const MAX_SERIES_LENGTH = 256;
+export const MAX_SERIES_LENGTH = 256;
 
 /**
  * Signs this node's rumors and links them into its hash chain. No packet is sent before the event-loop iteration ends,
@@ -296,6 +296,15 @@ export class SignatureChains {
       chain.signed = rumor;
       chain.signedId = rumor.id;
     }
+  }
+
+  /** Discards the head of an origin's hash chain after a gap, so that the rumor with this signature links to it. */
+  restart(name: string, { previousId, previousHash }: RumorSignature): void {
+    const chain = this.chains.get(name);
+    if (chain === undefined) return;
+    chain.lastId = chain.signedId = previousId;
+    chain.signed = previousHash;
+    chain.next = undefined;
   }
 
   /**

@@ -100,6 +100,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   A: 'anti-entropy',
   I: 'names and ids',
   K: 'signed rumors',
+  H: 'history',
   R: 'routing',
   M: 'private messages',
   F: 'files',

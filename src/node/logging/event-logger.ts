@@ -2,6 +2,7 @@
 // remote node could otherwise use them to flood the log.
 
 import { formatAddress } from '../../core/protocol/address.js';
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../core/protocol/names.js';
 import type { LogFields } from './log-options.js';
@@ -40,7 +41,8 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
     else if (event.kind === 'gap') {
       const { origin, firstId, lastId, reason } = event;
       const level = reason === 'declined' ? 'info' : 'warn';
-      if (gapWarnings.allows(origin)) logger.log(level, GAP_MESSAGES[reason], { origin, firstId, lastId });
+      if (gapWarnings.allows(origin))
+        logger.log(level, GAP_MESSAGES[reason], { origin: formatOrigin(origin), firstId, lastId });
     } else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
     else if (event.kind === 'route-repair') {
       const { destination, step } = event;

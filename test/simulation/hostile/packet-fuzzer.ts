@@ -202,7 +202,7 @@ export function respondToChallenge(bytes: Uint8Array): Uint8Array | undefined {
     addressValidationStatus(
       undefined,
       packet.challenge,
-      Capability.bundles | Capability.trees | Capability.routes | Capability.fragments,
+      Capability.bundles | Capability.trees | Capability.routes | Capability.history | Capability.fragments,
     ),
     'course',
   );

@@ -7,6 +7,7 @@ import {
   dataReply,
   dataRequest,
   fingerprintStatus,
+  historyStatus,
   LISTED_ORIGINS,
   type Packet,
   privateMessage,
@@ -27,6 +28,7 @@ import {
 } from '../../../src/core/protocol/packet.js';
 import type { Bundle, PathPacket, WirePacket } from '../../../src/wire/codec.js';
 import { splitPacket } from '../../../src/wire/fragments.js';
+import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import { pathProbe } from '../../../src/wire/message-format.js';
 
 /** Generates characters of every UTF-8 length, including boundary values and special code points. */
@@ -140,6 +142,17 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );
 
+const historyRange = fc.record({
+  origin: name,
+  firstId: uint32,
+  nextId: uint32,
+  anchor: fc.option(rumors, { nil: undefined }),
+  publishedAt: fc.option(uint32, { nil: undefined }),
+});
+const history = fc
+  .tuple(fc.constantFrom(...HISTORY_KINDS), fc.array(historyRange, { maxLength: 3 }), uint32, name)
+  .map((fields) => historyStatus(...fields));
+
 const pathPacket: fc.Arbitrary<PathPacket> = fc.oneof(
   fc.tuple(uint32, fc.option(bytes, { nil: undefined })).map((fields) => pathProbe(...fields)),
   fc.integer({ min: 1, max: 5_000 }).chain((size) => fc.constantFrom(...splitPacket(new Uint8Array(size).fill(size)))),
@@ -156,6 +169,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   bundle,
   tree,
   routeRepair,
+  history,
   fc.tuple(uint32, bytes, fc.option(extendedStatus, { nil: undefined })).map((fields) => strategyMessage(...fields)),
 );
 export const dialect = fc.constantFrom('course' as const, 'reference' as const);

@@ -8,6 +8,7 @@ import {
   type TreeStatus,
 } from '../../../src/gen/peerster/v1/gossip.js';
 import type { WirePacket } from '../../../src/wire/codec.js';
+import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/wire/rumor-signatures.js';
 
 /**
@@ -30,16 +31,7 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
       };
     }
     case 'rumor':
-      return {
-        ...empty,
-        rumor: {
-          origin: packet.origin,
-          id: packet.id,
-          text: packet.text,
-          cluster: undefined,
-          ...signatureOf(packet),
-        },
-      };
+      return { ...empty, rumor: rumorOf(packet) };
     case 'status':
       return { ...empty, status: statusOf(packet) };
     case 'private':
@@ -97,6 +89,10 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
   }
 }
 
+function rumorOf(packet: Rumor): RumorMessage {
+  return { origin: packet.origin, id: packet.id, text: packet.text, cluster: undefined, ...signatureOf(packet) };
+}
+
 /** Extracts the signature fields from a rumor's original encoding. */
 function signatureOf(packet: Rumor): Partial<RumorMessage> {
   if (packet.raw === undefined) return {};
@@ -147,7 +143,18 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
       ranges: packet.receipt.ranges.map((range) => ({ ...range, digest: BigInt(range.digest) })),
       holder: packet.receipt.holder,
     },
+    history: historyOf(packet),
   };
+}
+
+function historyOf({ history }: Extract<Packet, { kind: 'status' }>): StatusPacket['history'] {
+  if (history === undefined) return undefined;
+  const ranges = history.ranges.map(({ anchor, publishedAt, ...range }) => ({
+    ...range,
+    anchor: anchor && rumorOf(anchor),
+    publishedAt: publishedAt === undefined ? undefined : BigInt(publishedAt),
+  }));
+  return { kind: HISTORY_KINDS.indexOf(history.kind), ranges, after: history.after || undefined };
 }
 
 /** Converts the fingerprints of a Status, omitting each `after` that equals the end of the previous range. */

@@ -328,6 +328,7 @@ export interface StatusPacket {
    * - 0x4 (signatures): signature verification.
    * - 0x8 (routes): name exchange, receipts and route repair.
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
+   * - 0x20 (history): history starts.
    * - 0x40 (fragments): fragments and path probes.
    * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    */
@@ -378,6 +379,13 @@ export interface StatusPacket {
     | boolean
     | undefined;
   /**
+   * A request or reply about the rumors that a node still has. If this field is set, the Status covers no origins. Sent
+   * only to peers that have announced the history capability. This field is a Peerster extension.
+   */
+  history:
+    | History
+    | undefined;
+  /**
    * A receipt or a request for one. Sent only to peers that have announced the routes capability, in a Status that
    * covers no origins. This field is a Peerster extension.
    */
@@ -408,6 +416,54 @@ export interface MessageRange {
     | undefined;
   /** A 53-bit hash of the texts of the first and the last message. */
   digest?: bigint | undefined;
+}
+
+/**
+ * A protocol extension that lets a node catch up with origins whose oldest rumors are gone. See section H of
+ * docs/reference/protocol.md.
+ */
+export interface History {
+  /**
+   * The purpose of the message:
+   *
+   * - 0 (offer): states the ranges of IDs that the sender can send.
+   * - 1 (query): asks for an offer, and for the rumors from `first_id` on if the receiver has them.
+   * - 2 (fetch): asks for a start, and for the rumors from `first_id` or from the receiver's history start on.
+   * - 3 (start): an offer that answers a fetch.
+   * - 4 (list): asks for a Status with the version vector entries whose names follow `after`.
+   */
+  kind?:
+    | number
+    | undefined;
+  /** One range per origin, at most 32. */
+  ranges: HistoryRange[];
+  /** The exclusive lower bound of the origin names to list. */
+  after?: string | undefined;
+}
+
+/** The IDs of one origin that a node can send. In a request, both IDs are the first ID that the node wants. */
+export interface HistoryRange {
+  /** The origin's name. */
+  origin?:
+    | string
+    | undefined;
+  /** The lowest ID that the node still has, starting at 1. */
+  firstId?:
+    | number
+    | undefined;
+  /** The ID after the node's last rumor. Equal to `first_id` if the node has no rumors of the origin. */
+  nextId?:
+    | number
+    | undefined;
+  /**
+   * A signed rumor within the range, at which the receiver can restart the origin's hash chain. Set only in a start,
+   * and only if the receiver verifies signatures.
+   */
+  anchor:
+    | RumorMessage
+    | undefined;
+  /** The publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
+  publishedAt?: bigint | undefined;
 }
 
 /** A protocol extension that limits a Status packet to a range of origin names. Names are compared by UTF-16 code units. */
@@ -2207,6 +2263,7 @@ function createBaseStatusPacket(): StatusPacket {
     fingerprints: undefined,
     name: undefined,
     wantsName: undefined,
+    history: undefined,
     receipt: undefined,
   };
 }
@@ -2242,6 +2299,9 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     }
     if (message.wantsName !== undefined) {
       writer.uint32(184).bool(message.wantsName);
+    }
+    if (message.history !== undefined) {
+      History.encode(message.history, writer.uint32(242).fork()).join();
     }
     if (message.receipt !== undefined) {
       Receipt.encode(message.receipt, writer.uint32(282).fork()).join();
@@ -2342,6 +2402,14 @@ export const StatusPacket: MessageFns<StatusPacket> = {
             message.wantsName = reader.bool();
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.history = History.decode(reader, reader.uint32());
+            continue;
+          }
           case 35: {
             if (tag !== 282) {
               break;
@@ -2378,6 +2446,7 @@ export const StatusPacket: MessageFns<StatusPacket> = {
         : isSet(object.wants_name)
         ? globalThis.Boolean(object.wants_name)
         : undefined,
+      history: isSet(object.history) ? History.fromJSON(object.history) : undefined,
       receipt: isSet(object.receipt) ? Receipt.fromJSON(object.receipt) : undefined,
     };
   },
@@ -2414,6 +2483,9 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     if (message.wantsName !== undefined) {
       obj.wantsName = message.wantsName;
     }
+    if (message.history !== undefined) {
+      obj.history = History.toJSON(message.history);
+    }
     if (message.receipt !== undefined) {
       obj.receipt = Receipt.toJSON(message.receipt);
     }
@@ -2439,6 +2511,9 @@ export const StatusPacket: MessageFns<StatusPacket> = {
       : undefined;
     message.name = object.name ?? undefined;
     message.wantsName = object.wantsName ?? undefined;
+    message.history = (object.history !== undefined && object.history !== null)
+      ? History.fromPartial(object.history)
+      : undefined;
     message.receipt = (object.receipt !== undefined && object.receipt !== null)
       ? Receipt.fromPartial(object.receipt)
       : undefined;
@@ -2655,6 +2730,259 @@ export const MessageRange: MessageFns<MessageRange> = {
     message.firstId = object.firstId ?? undefined;
     message.lastId = object.lastId ?? undefined;
     message.digest = (object.digest !== undefined && object.digest !== null) ? BigInt(object.digest) : undefined;
+    return message;
+  },
+};
+
+function createBaseHistory(): History {
+  return { kind: undefined, ranges: [], after: undefined };
+}
+
+export const History: MessageFns<History> = {
+  encode(message: History, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== undefined) {
+      writer.uint32(8).uint32(message.kind);
+    }
+    for (const v of message.ranges) {
+      HistoryRange.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.after !== undefined) {
+      writer.uint32(26).string(message.after);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): History {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHistory();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.kind = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.ranges.push(HistoryRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): History {
+    return {
+      kind: isSet(object.kind) ? globalThis.Number(object.kind) : undefined,
+      ranges: globalThis.Array.isArray(object?.ranges) ? object.ranges.map((e: any) => HistoryRange.fromJSON(e)) : [],
+      after: isSet(object.after) ? globalThis.String(object.after) : undefined,
+    };
+  },
+
+  toJSON(message: History): unknown {
+    const obj: any = {};
+    if (message.kind !== undefined) {
+      obj.kind = Math.round(message.kind);
+    }
+    if (message.ranges?.length) {
+      obj.ranges = message.ranges.map((e) => HistoryRange.toJSON(e));
+    }
+    if (message.after !== undefined) {
+      obj.after = message.after;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<History>): History {
+    return History.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<History>): History {
+    const message = createBaseHistory();
+    message.kind = object.kind ?? undefined;
+    message.ranges = object.ranges?.map((e) => HistoryRange.fromPartial(e)) || [];
+    message.after = object.after ?? undefined;
+    return message;
+  },
+};
+
+function createBaseHistoryRange(): HistoryRange {
+  return { origin: undefined, firstId: undefined, nextId: undefined, anchor: undefined, publishedAt: undefined };
+}
+
+export const HistoryRange: MessageFns<HistoryRange> = {
+  encode(message: HistoryRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== undefined) {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.firstId !== undefined) {
+      writer.uint32(16).uint32(message.firstId);
+    }
+    if (message.nextId !== undefined) {
+      writer.uint32(24).uint32(message.nextId);
+    }
+    if (message.anchor !== undefined) {
+      RumorMessage.encode(message.anchor, writer.uint32(34).fork()).join();
+    }
+    if (message.publishedAt !== undefined) {
+      if (BigInt.asUintN(64, message.publishedAt) !== message.publishedAt) {
+        throw new globalThis.Error("value provided for field message.publishedAt of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.publishedAt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HistoryRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHistoryRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.firstId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.nextId = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.anchor = RumorMessage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.publishedAt = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): HistoryRange {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
+      firstId: isSet(object.firstId)
+        ? globalThis.Number(object.firstId)
+        : isSet(object.first_id)
+        ? globalThis.Number(object.first_id)
+        : undefined,
+      nextId: isSet(object.nextId)
+        ? globalThis.Number(object.nextId)
+        : isSet(object.next_id)
+        ? globalThis.Number(object.next_id)
+        : undefined,
+      anchor: isSet(object.anchor) ? RumorMessage.fromJSON(object.anchor) : undefined,
+      publishedAt: isSet(object.publishedAt)
+        ? BigInt(object.publishedAt)
+        : isSet(object.published_at)
+        ? BigInt(object.published_at)
+        : undefined,
+    };
+  },
+
+  toJSON(message: HistoryRange): unknown {
+    const obj: any = {};
+    if (message.origin !== undefined) {
+      obj.origin = message.origin;
+    }
+    if (message.firstId !== undefined) {
+      obj.firstId = Math.round(message.firstId);
+    }
+    if (message.nextId !== undefined) {
+      obj.nextId = Math.round(message.nextId);
+    }
+    if (message.anchor !== undefined) {
+      obj.anchor = RumorMessage.toJSON(message.anchor);
+    }
+    if (message.publishedAt !== undefined) {
+      obj.publishedAt = message.publishedAt.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<HistoryRange>): HistoryRange {
+    return HistoryRange.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HistoryRange>): HistoryRange {
+    const message = createBaseHistoryRange();
+    message.origin = object.origin ?? undefined;
+    message.firstId = object.firstId ?? undefined;
+    message.nextId = object.nextId ?? undefined;
+    message.anchor = (object.anchor !== undefined && object.anchor !== null)
+      ? RumorMessage.fromPartial(object.anchor)
+      : undefined;
+    message.publishedAt = (object.publishedAt !== undefined && object.publishedAt !== null)
+      ? BigInt(object.publishedAt)
+      : undefined;
     return message;
   },
 };

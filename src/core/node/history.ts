@@ -1,0 +1,363 @@
+// Catching up with origins whose oldest rumors are gone (section H of docs/reference/protocol.md).
+//
+// A node accepts an origin's rumors in ID order, but its neighbors retain only a suffix of them. A neighbor whose
+// history starts after the ID that this node needs therefore replies to a Status with an offer: "my history of this
+// origin starts at ID k" (see `offerHistory`). The offer opens a `Wait`, which has two phases:
+//
+// 1. Query. The node repeatedly asks all neighbors for the missing ID and for their history starts. The wait ends as
+//    soon as the rumor arrives. The phase ends after `historyTimeout`, or when every neighbor has discarded the ID. It
+//    lasts longer while a neighbor still offers the ID.
+// 2. Fetch. The node asks the neighbors with later rumors to send from wherever their history starts at that moment.
+//    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
+//    makes progress even if the start moves faster than a round trip.
+//
+// A gap is irreversible, so it needs evidence. For a signed origin, the evidence is an anchor, which is a validly
+// signed rumor at which the hash chain restarts. Otherwise it is the word of a configured peer or a cluster member.
+//
+// A node that joins without the full history (join.ts) uses the same mechanism, but starts in the fetch phase.
+
+import type { NodeComponents } from '../delivery/components.js';
+import type { Delivery } from '../delivery/delivery.js';
+import { describeHistory, solicitStatus } from '../delivery/statuses.js';
+import type { Peer } from '../protocol/context.js';
+import type { GapReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
+import {
+  Capability,
+  type HistoryMessage,
+  type HistoryRange,
+  historyStatus,
+  MAX_HISTORY_RANGES,
+  type Rumor,
+  want,
+} from '../protocol/packet.js';
+import type { Timer } from '../protocol/timers.js';
+import { findAnchor } from '../rumors/anchors.js';
+import type { Origin } from '../rumors/origin.js';
+import type { RumorVerifier } from '../rumors/rumor-verifier.js';
+import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
+import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+
+/** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
+interface Wait {
+  readonly origin: string;
+  /** This node's next ID for the origin. The wait is over when the next ID changes. */
+  readonly missingId: number;
+  /** The first ID that this node wants. It exceeds `missingId` only if the node declines older history. */
+  readonly wantedId: number;
+  readonly openedAt: number;
+  /** Start of the fetch phase, or undefined during the query phase. */
+  fetchingSince: number | undefined;
+  /** Time of the next round of requests. */
+  dueAt: number;
+  /** The latest answer of each neighbor. */
+  readonly answers: Map<Peer, Answer>;
+}
+
+interface Answer extends HistoryRange {
+  readonly peer: Peer;
+  readonly at: number;
+  /** Whether the neighbor has started to send in reply to a fetch. */
+  readonly isFetched: boolean;
+}
+
+/** Answers the history requests of neighbors, and skips the rumors that no neighbor has. Created on first use. */
+export class History implements Timer {
+  private readonly waits = new Map<string, Wait>();
+  /** Index of the first neighbor to ask in the next round, if there are too many to ask at once. */
+  private nextPeer = 0;
+
+  /** @param verifier Undefined if this node does not verify signatures. */
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly node: HistoryHost,
+    private readonly verifier: RumorVerifier | undefined,
+  ) {}
+
+  receive({ kind, ranges, after }: HistoryMessage, from: Peer): void {
+    const { context, vector, settings } = this.parts;
+    if (kind === 'list') context.outbox.send(vector.part(after, undefined, settings.maxStatusPartBytes), from);
+    else if (kind === 'query') this.onQuery(ranges, from);
+    else if (kind === 'fetch') for (const range of ranges) this.onFetch(range, from);
+    else for (const range of ranges) this.onAnswer(range, from, kind === 'start');
+  }
+
+  /** Skips an origin's rumors below `wantedId`, which the node does not want. `from` has reported that they exist. */
+  decline(origin: Origin, wantedId: number, from: Peer): void {
+    // Only the reply to a fetch shows whether the origin is signed, and when it expires.
+    if (this.verifier === undefined && this.parts.cluster === undefined)
+      return this.node.skipOrigin(origin, wantedId, 'declined', from);
+    const wait = this.open(origin.name, wantedId);
+    const { now } = this.parts.context;
+    wait.fetchingSince = now;
+    wait.answers.set(from, { ...this.requestFor(wait), peer: from, at: now, isFetched: false });
+  }
+
+  /** Returns whether the node is about to skip an origin's older history, and must not accept its rumors until then. */
+  isDeclining(origin: string): boolean {
+    const wait = this.waits.get(origin);
+    return wait !== undefined && reasonOf(wait) === 'declined';
+  }
+
+  /** Returns whether a peer's word is enough to skip unsigned rumors. */
+  isBelieved(peer: Peer): boolean {
+    const { peers, cluster } = this.parts;
+    return peers.isConfigured(peer) || (cluster !== undefined && !peers.isUnvalidated(peer));
+  }
+
+  // Serving neighbors.
+
+  private onQuery(requests: readonly HistoryRange[], from: Peer): void {
+    const ranges = requests.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
+    this.send('offer', ranges, from);
+    for (const [index, { origin, firstId }] of requests.entries())
+      if (covers(ranges[index] as HistoryRange, firstId)) this.sendFrom(origin, firstId, from);
+  }
+
+  private onFetch({ origin: name, firstId: wantedId }: HistoryRange, from: Peer): void {
+    const { rumors, peers } = this.parts;
+    const range = describeHistory(this.parts, name, wantedId, from);
+    const origin = rumors.find(name);
+    const needsAnchor = origin !== undefined && peers.hasCapability(from, Capability.signatures);
+    const found = needsAnchor ? findAnchor(origin, wantedId) : undefined;
+    const anchor = found !== undefined && covers(range, found.id) ? found : undefined;
+    this.send('start', [{ ...range, anchor }], from);
+    const firstId = anchor === undefined ? Math.max(wantedId, range.firstId) : anchor.id + 1;
+    if (origin === undefined || firstId >= range.nextId) return;
+    this.node.delivery.forgetSent(origin, from);
+    this.sendFrom(name, firstId, from);
+  }
+
+  /** Starts sending an origin's rumors, as if the peer had asked for `firstId` in a Status. */
+  private sendFrom(origin: string, firstId: number, to: Peer): void {
+    this.node.delivery.onStatus(this.parts.vector.withEntry(want(origin, firstId)), to);
+  }
+
+  // Waiting for a missing ID.
+
+  private onAnswer(range: HistoryRange, from: Peer, isFetched: boolean): void {
+    const { context, peers } = this.parts;
+    const wait = this.waits.get(range.origin) ?? (this.mayOpen(range, from) ? this.open(range.origin) : undefined);
+    if (wait === undefined || this.nextIdOf(wait.origin) !== wait.missingId) return;
+    if (wait.answers.size >= peers.count)
+      for (const peer of wait.answers.keys()) if (!peers.has(peer)) wait.answers.delete(peer);
+    // An unsolicited offer must not replace the anchor that a fetch has returned.
+    const previous = wait.answers.get(from);
+    if (isFetched || previous?.isFetched !== true || wait.fetchingSince === undefined)
+      wait.answers.set(from, { ...range, peer: from, at: context.now, isFetched });
+    this.advance(wait);
+  }
+
+  /** Returns whether an offer shows that rumors are missing for good, and is credible enough to act on. */
+  private mayOpen({ origin, firstId, nextId, publishedAt }: HistoryRange, from: Peer): boolean {
+    const { context, peers, rumors, cluster } = this.parts;
+    // In a cluster, no peer can be ahead on this node's current epoch.
+    if (firstId <= this.nextIdOf(origin) || (cluster !== undefined && origin === context.origin)) return false;
+    const isBelieved = this.isBelieved(from);
+    if (!isBelieved && (this.verifier === undefined || peers.isUnvalidated(from))) {
+      context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
+      return false;
+    }
+    const isExpired = publishedAt !== undefined && rumors.expiry?.isOld(publishedAt) === true;
+    if (rumors.find(origin) === undefined && (isExpired || !rumors.wantsOrigin(origin, nextId, from))) return false;
+    if (this.waits.size < (isBelieved ? LIMITS.historyWaits : LIMITS.historyWaits / 2)) return true;
+    context.outbox.onLimit?.('historyWaits');
+    return false;
+  }
+
+  private open(origin: string, wantedId = this.nextIdOf(origin)): Wait {
+    const { now, timers } = this.parts.context;
+    const missingId = this.nextIdOf(origin);
+    const wait = {
+      origin,
+      missingId,
+      wantedId,
+      openedAt: now,
+      fetchingSince: undefined,
+      dueAt: now,
+      answers: new Map(),
+    };
+    this.waits.set(origin, wait);
+    timers.armBy(this, now);
+    if (origin === this.parts.context.origin) this.node.sequenceRecovery?.onHistoryMissing();
+    return wait;
+  }
+
+  /**
+   * Starts a round of requests for each wait that is due. A wait whose rumor has arrived is removed only here. Until
+   * then, it absorbs further offers, which would otherwise restart the queries after every step of a long catch-up.
+   */
+  fire(now: number): void {
+    const due = [...this.waits.values()].filter(({ dueAt }) => dueAt <= now);
+    for (const wait of due) {
+      if (this.nextIdOf(wait.origin) === wait.missingId) this.advance(wait);
+      else this.waits.delete(wait.origin);
+      wait.dueAt = now + Math.min(ROUND_INTERVAL_MS, this.parts.settings.historyTimeout / MIN_ROUNDS);
+    }
+    this.ask(due.filter(({ origin }) => this.waits.has(origin)));
+    let next = Number.POSITIVE_INFINITY;
+    for (const { dueAt } of this.waits.values()) next = Math.min(next, dueAt);
+    this.parts.context.timers.arm(this, next);
+  }
+
+  /** Moves a wait to its next phase if the answers or the elapsed time allow it. */
+  private advance(wait: Wait): void {
+    const { context, peers, settings } = this.parts;
+    const { now } = context;
+    const { historyTimeout } = settings;
+    const answers = [...wait.answers.values()].filter(({ at }) => now - at <= historyTimeout);
+    const sources = answers.filter((answer) => isSource(answer, wait));
+    const isOffered = reasonOf(wait) === 'unavailable' && answers.some((answer) => covers(answer, wait.missingId));
+    if (sources.length === 0) this.waits.delete(wait.origin);
+    else if (isOffered && now - wait.openedAt < MAX_TIMEOUT_FACTOR * historyTimeout) wait.fetchingSince = undefined;
+    else if (wait.fetchingSince !== undefined) {
+      if (sources.every(({ isFetched }) => isFetched) || now - wait.fetchingSince >= historyTimeout)
+        this.finish(wait, sources);
+    } else if (sources.length >= peers.count || now - wait.openedAt >= historyTimeout) {
+      for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
+      wait.fetchingSince = wait.dueAt = now;
+      context.timers.armBy(this, now);
+    }
+  }
+
+  private ask(waits: readonly Wait[]): void {
+    if (waits.length === 0) return;
+    for (const peer of this.pickNeighbors(waits)) {
+      const isFetched = (wait: Wait): boolean =>
+        wait.fetchingSince !== undefined && isSource(wait.answers.get(peer), wait);
+      const fetches = waits.filter(isFetched);
+      const queries = waits.filter((wait) => !isFetched(wait) && reasonOf(wait) === 'unavailable');
+      if (!this.parts.peers.hasCapability(peer, Capability.history)) {
+        if (queries.length > 0) solicitStatus(this.parts, peer);
+        continue;
+      }
+      this.send('fetch', fetches.map(this.requestFor), peer);
+      this.send('query', queries.map(this.requestFor), peer);
+    }
+  }
+
+  /** Returns the neighbors to ask in one round: all sources, and as many other neighbors as a round allows. */
+  private pickNeighbors(waits: readonly Wait[]): ReadonlySet<Peer> {
+    const { peers } = this.parts;
+    const picked = new Set<Peer>();
+    for (let step = 0; step < Math.min(peers.count, MAX_NEIGHBORS_PER_ROUND); step++)
+      picked.add(peers.at(this.nextPeer++ % peers.count));
+    for (const wait of waits)
+      for (const answer of wait.answers.values())
+        if (isSource(answer, wait) && peers.has(answer.peer)) picked.add(answer.peer);
+    return picked;
+  }
+
+  private readonly requestFor = ({ origin, wantedId }: Wait): HistoryRange => ({
+    origin,
+    firstId: wantedId,
+    nextId: wantedId,
+    anchor: undefined,
+    publishedAt: undefined,
+  });
+
+  // Skipping.
+
+  /** Ends a wait, and skips if the evidence suffices. Otherwise, a later offer opens a new wait. */
+  private finish(wait: Wait, sources: readonly Answer[]): void {
+    const { verifier } = this;
+    this.waits.delete(wait.origin);
+    const fetched = sources.filter(({ isFetched }) => isFetched);
+    const believed = fetched.filter(({ peer }) => this.isBelieved(peer));
+    // Until the origin's key is known, anyone can sign in its name. The believed peers then take precedence.
+    const witnesses = believed.length > 0 && verifier?.isKeyKnown(wait.origin) !== true ? believed : fetched;
+    const anchors = witnesses.flatMap(({ anchor, peer }) => (anchor === undefined ? [] : [{ anchor, peer }]));
+    if (
+      verifier?.isSigned(
+        wait.origin,
+        anchors.map(({ anchor }) => anchor),
+      ) === true
+    ) {
+      const lowest = anchors
+        .sort((a, b) => a.anchor.id - b.anchor.id)
+        .find(({ anchor, peer }) => anchor.id >= wait.missingId && verifier.checkAnchor(anchor, peer));
+      if (lowest !== undefined) this.skipToAnchor(wait, lowest.anchor, lowest.peer, verifier);
+    } else if (believed[0] !== undefined) {
+      // A lower start needs no evidence, because it only makes the gap smaller.
+      const lowest = sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
+      this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowest, believed[0].peer);
+    }
+    if (this.nextIdOf(wait.origin) > wait.missingId) this.announce([wait.origin]);
+  }
+
+  private skipToAnchor(wait: Wait, anchor: Rumor, from: Peer, verifier: RumorVerifier): void {
+    // An anchor that directly precedes the wanted rumors only starts the chain, and is itself part of the gap.
+    const isDeclined = anchor.id === wait.wantedId - 1;
+    if (this.skip(wait, isDeclined ? wait.wantedId : anchor.id, from)) verifier.restartChain(anchor, from, !isDeclined);
+  }
+
+  /** Skips to `nextId`. Returns false if the node has no room for the origin or for the log entry. */
+  private skip(wait: Wait, nextId: number, from: Peer): boolean {
+    const { rumors } = this.parts;
+    const origin = rumors.log.durable?.isBacklogFull === true ? undefined : rumors.getOrAddOrigin(wait.origin, from);
+    if (origin === undefined) return false;
+    // Without the time, an origin whose messages are all gone would start to age again at every node that joins.
+    rumors.expiry?.record(origin, wait.answers.get(from)?.publishedAt);
+    this.node.skipOrigin(origin, nextId, reasonOf(wait), from);
+    return true;
+  }
+
+  /** Tells the neighbors where this node continues after a gap, so that they send the following rumors right away. */
+  announce(origins: readonly string[]): void {
+    const { context, peers, vector } = this.parts;
+    const entries = origins.map((origin) => want(origin, this.nextIdOf(origin)));
+    for (let at = 0; at < Math.min(peers.count, MAX_NEIGHBORS_PER_ROUND); at++) {
+      if (!peers.hasCapability(peers.at(at), Capability.history)) continue;
+      for (let first = 0; first < entries.length; first += MAX_STATUS_ENTRIES)
+        context.outbox.send(vector.withEntries(entries.slice(first, first + MAX_STATUS_ENTRIES)), peers.at(at));
+    }
+  }
+
+  private send(kind: HistoryMessage['kind'], ranges: readonly HistoryRange[], to: Peer): void {
+    const { context, vector } = this.parts;
+    for (let first = 0; first < ranges.length; first += MAX_HISTORY_RANGES)
+      context.outbox.send(
+        historyStatus(kind, ranges.slice(first, first + MAX_HISTORY_RANGES), vector.capabilities),
+        to,
+      );
+  }
+
+  private nextIdOf(origin: string): number {
+    return this.parts.rumors.nextIdOf(origin);
+  }
+}
+
+/** The parts of `Node` that `History` uses. */
+interface HistoryHost {
+  readonly delivery: Delivery;
+  readonly sequenceRecovery: SequenceRecovery | undefined;
+  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
+}
+
+function reasonOf({ wantedId, missingId }: Wait): GapReason {
+  return wantedId > missingId ? 'declined' : 'unavailable';
+}
+
+function covers({ firstId, nextId }: HistoryRange, id: number): boolean {
+  return firstId <= id && id < nextId;
+}
+
+/** Returns whether a neighbor can supply the rumors that would follow the gap. */
+function isSource(answer: Answer | undefined, wait: Wait): boolean {
+  return answer !== undefined && (answer.firstId > wait.missingId || reasonOf(wait) === 'declined');
+}
+
+/** Interval between rounds of requests, in milliseconds. With the default timeout, ten requests must be lost in a row. */
+const ROUND_INTERVAL_MS = 500;
+
+/** Minimum number of rounds within `historyTimeout`. */
+const MIN_ROUNDS = 4;
+
+/**
+ * Maximum length of the query phase while a neighbor offers the missing ID, as a multiple of `historyTimeout`. Without
+ * a limit, a neighbor that never sends what it offers could block an origin forever.
+ */
+const MAX_TIMEOUT_FACTOR = 12;
+
+/** Maximum number of neighbors that one round asks, apart from the sources. Later rounds ask the other neighbors. */
+const MAX_NEIGHBORS_PER_ROUND = 256;

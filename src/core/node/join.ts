@@ -1,0 +1,141 @@
+// Joining with only recent history, or none (H7 in docs/reference/protocol.md).
+//
+// A node that starts without rumors and with a `joinHistory` limit first reads a neighbor's version vector, page by
+// page. The vector separates the history from the rumors that are published later. For each origin, the node declines
+// all but the last `joinHistory` IDs of that history. Neighbors push history as soon as they hear from the node, so it
+// ignores their rumors until the vector is complete. Origins that appear later are fetched in full.
+//
+// An empty vector may come from another node that is joining. It therefore ends the join only for that neighbor.
+
+import type { NodeComponents } from '../delivery/components.js';
+import { solicitStatus } from '../delivery/statuses.js';
+import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
+import { Capability, historyStatus, type Status, type Want } from '../protocol/packet.js';
+import type { Timer } from '../protocol/timers.js';
+import { isValidOrigin } from '../protocol/validation.js';
+import type { History } from './history.js';
+
+/** The search for the version vector that decides which rumors a joining node declines. */
+export class Join implements Timer {
+  isDone = false;
+  /** The last origin name that the pages have covered so far. */
+  private after = '';
+  /** Time of the first contact with a neighbor, plus `historyTimeout`. After that, the node fetches all history. */
+  private deadline = Number.POSITIVE_INFINITY;
+  private readonly emptyPeers = new Set<Peer>();
+  /** The neighbors that have been asked for a page outside the periodic requests. */
+  private readonly greeted = new Set<Peer>();
+  private readonly startedAt: number;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly history: History,
+  ) {
+    this.startedAt = parts.context.now;
+    this.onPeerAdded();
+  }
+
+  onPeerAdded(): void {
+    const { timers, now } = this.parts.context;
+    if (!this.isDone) timers.armBy(this, now);
+  }
+
+  /** Returns whether a peer's rumors must be ignored for now, because they may be part of the declined history. */
+  holdsRumorsFrom(peer: Peer): boolean {
+    if (!this.isAwaited(peer)) return false;
+    this.onContact();
+    return true;
+  }
+
+  onStatus(status: Status, from: Peer): void {
+    if (!this.isAwaited(from)) return;
+    this.onContact();
+    if (this.history.isBelieved(from) && this.isNextPage(status)) return this.onPage(status, from);
+    // The first Status reveals the peer's capabilities, and an answered challenge lets the peer send a large reply.
+    if (status.challenge === undefined && this.greeted.has(from)) return;
+    this.greeted.add(from);
+    this.request(from);
+  }
+
+  fire(now: number): void {
+    const { peers, context, settings } = this.parts;
+    if (now >= this.deadline) return this.end();
+    const awaited = this.listAwaited();
+    for (const peer of awaited) this.request(peer);
+    const isRecent = now - this.startedAt < settings.historyTimeout || this.deadline < Number.POSITIVE_INFINITY;
+    if (peers.count > 0) context.timers.arm(this, now + (isRecent ? RETRY_INTERVAL_MS : IDLE_RETRY_INTERVAL_MS));
+  }
+
+  private isNextPage({ scope, route, challenge, response }: Status): boolean {
+    if (route || challenge !== undefined || response !== undefined || scope.kind === 'listed') return false;
+    return scope.kind === 'all' || (scope.after <= this.after && (scope.upTo === undefined || scope.upTo > this.after));
+  }
+
+  private onPage({ want, scope }: Status, from: Peer): void {
+    const upTo = scope.kind === 'range' ? scope.upTo : undefined;
+    if (want.length === 0 && upTo === undefined && this.after === '') {
+      this.emptyPeers.add(from);
+      if (this.listAwaited().length === 0) this.end();
+      return;
+    }
+    const declined = want.filter((entry) => entry.identifier > this.after && this.decline(entry, from));
+    this.history.announce(declined.map(({ identifier }) => identifier));
+    if (upTo === undefined) return this.end();
+    this.after = upTo;
+    this.deadline = this.parts.context.now + this.parts.settings.historyTimeout;
+    this.request(from);
+  }
+
+  /** Declines the older history of one origin. Returns whether the node has skipped it immediately. */
+  private decline({ identifier, nextId }: Want, from: Peer): boolean {
+    const { rumors, settings } = this.parts;
+    const wantedId = nextId - Math.floor(settings.joinHistory);
+    if (wantedId <= (rumors.find(identifier)?.nextId ?? 1)) return false;
+    const isValid = nextId <= LIMITS.maxRumorId + 1 && isValidOrigin(identifier);
+    const origin = isValid ? rumors.getOrAddOrigin(identifier, from) : undefined;
+    if (origin !== undefined) this.history.decline(origin, wantedId, from);
+    return origin?.nextId === wantedId;
+  }
+
+  private request(peer: Peer): void {
+    const { context, peers, vector, cluster } = this.parts;
+    const isCapable =
+      peers.hasCapability(peer, Capability.history) || (cluster !== undefined && vector.capabilities > 0);
+    if (isCapable) context.outbox.send(historyStatus('list', [], vector.capabilities, this.after), peer);
+    else solicitStatus(this.parts, peer);
+  }
+
+  private listAwaited(): readonly Peer[] {
+    const { peers } = this.parts;
+    const awaited: Peer[] = [];
+    for (let at = 0; at < peers.count && awaited.length < MAX_ASKED_PEERS; at++)
+      if (this.isAwaited(peers.at(at))) awaited.push(peers.at(at));
+    return awaited;
+  }
+
+  private isAwaited(peer: Peer): boolean {
+    const { peers, cluster } = this.parts;
+    return !this.isDone && !this.emptyPeers.has(peer) && (cluster !== undefined || peers.isConfigured(peer));
+  }
+
+  private onContact(): void {
+    const { context, settings } = this.parts;
+    this.deadline = Math.min(this.deadline, context.now + settings.historyTimeout);
+    context.timers.armBy(this, context.now + RETRY_INTERVAL_MS);
+  }
+
+  private end(): void {
+    this.isDone = true;
+    this.parts.context.timers.disarm(this);
+  }
+}
+
+/** Interval between requests for the vector, in milliseconds. It is short because new messages wait for the reply. */
+const RETRY_INTERVAL_MS = 100;
+
+/** Interval between requests when no neighbor has responded since startup, in milliseconds. */
+const IDLE_RETRY_INTERVAL_MS = 1_000;
+
+/** Maximum number of neighbors that are asked for their vector at a time. */
+const MAX_ASKED_PEERS = 8;

@@ -1,0 +1,245 @@
+// Tests history starts, gaps and joining without history (section H of docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import type { Peer } from '../../src/core/protocol/context.js';
+import { Capability, type HistoryRange, historyStatus, type Packet, rumor } from '../../src/core/protocol/packet.js';
+import { gapOf } from '../../src/core/rumors/log.js';
+import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
+import { decode, encode } from '../../src/wire/codec.js';
+import { FakeDurableLog } from './fake-durable-log.js';
+import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
+
+const [a, b, c] = [peer(1), peer(2), peer(3)];
+const CAPABILITIES = Capability.bundles | Capability.routes | Capability.history;
+const keys = new EmulatedSignatures(1);
+const LATENCY_MS = 10;
+
+/** Nodes that exchange encoded packets with a fixed latency. */
+class Network {
+  readonly nodes = new Map<Peer, NodeHarness>();
+  readonly down = new Set<Peer>();
+
+  constructor(private readonly defaults: NodeHarnessOptions = {}) {}
+
+  start(address: Peer, options: NodeHarnessOptions): NodeHarness {
+    const base = { extensions: 1, antiEntropy: 1_000, amplificationLimit: 3, idRecoveryTimeout: 200 };
+    const settings = { ...base, ...this.defaults.settings, ...options.settings };
+    const node = new NodeHarness({ seed: address.port, ...this.defaults, ...options, settings });
+    this.nodes.set(address, node);
+    return node;
+  }
+
+  run(ms: number, onStep?: () => void): void {
+    for (let elapsed = 0; elapsed < ms; elapsed += LATENCY_MS) {
+      onStep?.();
+      const sent = [...this.nodes].flatMap(([from, node]) => node.takeSent().map((each) => ({ ...each, from })));
+      for (const node of this.nodes.values()) node.wait(LATENCY_MS);
+      for (const { packet, from, to } of sent)
+        if (!this.down.has(from) && !this.down.has(to))
+          this.nodes.get(to)?.receive(from, decode(encode(packet, 'course'), 'course') as Packet);
+    }
+  }
+}
+
+/** Returns the IDs in a node's log, with each gap formatted as `first-last reason`. */
+function idsOf({ node: { log } }: NodeHarness): (number | string)[] {
+  return Array.from({ length: log.end - log.oldest }, (_, index) => {
+    const entry = log.at(log.oldest + index);
+    const gap = gapOf(entry);
+    return gap === undefined ? entry.id : `${gap.firstId}-${gap.lastId} ${gap.reason}`;
+  });
+}
+
+function publish(node: NodeHarness, count: number): NodeHarness {
+  for (let index = 0; index < count; index++) node.publish(`message ${index}`);
+  return node;
+}
+
+function range(firstId: number, nextId: number, anchor?: HistoryRange['anchor']): HistoryRange[] {
+  return [{ origin: 'Ann', firstId, nextId, anchor, publishedAt: undefined }];
+}
+
+/** Makes `from` repeat a history start until the node has stopped waiting for its other neighbors. */
+function claimStart(node: NodeHarness, from: Peer, ranges: HistoryRange[]): NodeHarness {
+  for (let second = 0; second < 7; second++)
+    node.receive(from, historyStatus('start', ranges, CAPABILITIES)).wait(1_000);
+  return node;
+}
+
+const SIGNED = { signing: keys.open, settings: { signatures: 1 } };
+
+describe.each<[string, NodeHarnessOptions]>([
+  ['mongering', {}],
+  ['trees', { strategy: BUILT_IN_STRATEGIES.tree }],
+  ['signatures', SIGNED],
+  ['a cluster', { cluster: 'test', strategy: BUILT_IN_STRATEGIES.tree }],
+])('history with %s', (_name, defaults) => {
+  test('a joiner skips to the history start of its only neighbor and receives new messages', () => {
+    const network = new Network(defaults);
+    const ann = publish(network.start(a, { name: 'Ann', settings: { maxLogEntries: 3 } }), 10);
+    const joiner = network.start(b, { peers: [a] });
+    network.run(2_000);
+    ann.publish('new');
+    network.run(1_000);
+    expect(idsOf(joiner)).toEqual(['1-7 unavailable', 8, 9, 10, 11]);
+  });
+
+  test.each([
+    [6, ['1-4 unavailable', 5, 6, 7, 8, 9, 10]],
+    [100, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]],
+  ])('a joiner waits for a briefly unreachable neighbor that retains %i messages', (maxLogEntries, expected) => {
+    const network = new Network(defaults);
+    const ann = network.start(a, { name: 'Ann', peers: [c], settings: { maxLogEntries: 3, idRecoveryTimeout: 0 } });
+    network.start(c, { name: 'Cid', peers: [a], settings: { maxLogEntries } });
+    for (let index = 0; index < 10; index++) network.run(100, publishOnce(ann));
+    network.down.add(c);
+    const joiner = network.start(b, { peers: [a, c] });
+    network.run(3_000);
+    expect(idsOf(joiner)).toEqual([]);
+    network.down.clear();
+    network.run(3_000);
+    expect(idsOf(joiner)).toEqual(expected);
+  });
+
+  test('a joiner catches up with a moving history start although another neighbor never answers', () => {
+    const network = new Network(defaults);
+    const ann = publish(network.start(a, { name: 'Ann', settings: { maxLogEntries: 20 } }), 2_000);
+    const joiner = network.start(b, { peers: [a, c] });
+    network.run(7_000, () => publish(ann, 1));
+    network.run(500);
+    const [gap, first, ...rest] = idsOf(joiner);
+    expect(gap).toBe(`1-${Number(first) - 1} unavailable`);
+    expect([rest.length, rest.at(-1)]).toEqual([2_700 - Number(first), 2_700]);
+  });
+
+  test.each([
+    [0, ['1-10 declined', 11]],
+    [2, ['1-8 declined', 9, 10, 11]],
+  ])('a joiner with joinHistory=%i declines older history and receives a new message', (joinHistory, expected) => {
+    const network = new Network(defaults);
+    const ann = publish(network.start(a, { name: 'Ann' }), 10);
+    const joiner = network.start(b, { peers: [a], settings: { joinHistory } });
+    network.run(200);
+    ann.publish('new');
+    network.run(800);
+    expect(idsOf(joiner)).toEqual(expected);
+  });
+
+  test('nodes that all start without history lose no message', () => {
+    const network = new Network(defaults);
+    const ann = network.start(a, { name: 'Ann', peers: [b], settings: { joinHistory: 0 } });
+    const bob = network.start(b, { peers: [a, c], settings: { joinHistory: 0 } });
+    network.run(300);
+    ann.publish('first');
+    network.run(700);
+    expect(idsOf(bob)).toEqual([1]);
+  });
+});
+
+function publishOnce(node: NodeHarness): () => void {
+  let isDue = true;
+  return () => {
+    if (isDue) node.publish('message');
+    isDue = false;
+  };
+}
+
+describe('history', () => {
+  const extended = (options: NodeHarnessOptions = {}) =>
+    new NodeHarness({ peers: [a], ...options, settings: { extensions: 1, ...options.settings } });
+
+  test('a node sends no history start to a course node', () => {
+    const node = publish(extended({ peers: [], settings: { maxLogEntries: 1 } }), 3);
+    expect(node.clear().receive(a, vector()).takeSent()).toEqual([]);
+  });
+
+  test('a node believes a discovered peer only in a cluster', () => {
+    expect(idsOf(claimStart(extended(), b, range(5, 6)))).toEqual([]);
+    expect(idsOf(claimStart(extended({ peers: [] }), b, range(5, 6)))).toEqual([]);
+    expect(idsOf(claimStart(extended({ cluster: 'test' }), b, range(5, 6)))).toEqual(['1-4 unavailable']);
+  });
+
+  test('a neighbor that offers the missing ID delays the gap, but not forever', () => {
+    const node = extended({ peers: [a, b] });
+    const round = (): void => {
+      node.receive(a, historyStatus('start', range(5, 9), CAPABILITIES));
+      node.receive(b, historyStatus('offer', range(1, 9), CAPABILITIES)).wait(1_000);
+    };
+    for (let second = 0; second < 59; second++) round();
+    expect(idsOf(node)).toEqual([]);
+    for (let second = 0; second < 3; second++) round();
+    expect(idsOf(node)).toEqual(['1-4 unavailable']);
+  });
+
+  test('a node neither delivers nor serves skipped IDs, even after a restart', () => {
+    const storage = new FakeDurableLog();
+    const node = extended({ storage }).receive(a, rumor('Ann', 1, 'x'));
+    claimStart(node, a, range(5, 6)).receive(a, rumor('Ann', 3, 'late'), rumor('Ann', 5, 'y'));
+    const restarted = extended({ storage: storage.restart() }).receive(a, rumor('Ann', 2, 'late'));
+    expect(idsOf(restarted)).toEqual([1, '2-4 unavailable', 5]);
+    restarted.clear().receive(a, { ...vector('Ann', 2), capabilities: CAPABILITIES });
+    expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
+  });
+
+  test('a node skips a signed origin only to a validly signed anchor, from any peer', () => {
+    const [first, , anchor] = publishSigned('Ann');
+    const forged = rumor('Ann', 3, 'forged', publishSigned('Eve')[2]?.raw);
+    const node = extended(SIGNED).receive(a, first as Packet);
+    for (const invalid of [undefined, rumor('Ann', 3, 'unsigned'), forged]) claimStart(node, a, range(3, 4, invalid));
+    expect(idsOf(node)).toEqual([1]);
+    expect(idsOf(claimStart(node, b, range(3, 4, anchor)))).toEqual([1, '2-2 unavailable', 3]);
+  });
+
+  test.each([0, 1])('a joiner skips the unverifiable end of a series at a relay with signatures=%i', (signatures) => {
+    const network = new Network();
+    const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
+    const ann = network.start(a, { name: 'Ann', signing, settings: { signatures: 1 } });
+    ann.publish('1', '2', '3', '4').publish('5', '6');
+    network.start(c, { name: 'Cid', peers: [a], signing, settings: { signatures, maxLogEntries: 4 } });
+    network.run(2_000);
+    const joiner = network.start(b, { peers: [c], ...SIGNED });
+    network.run(2_000);
+    expect(idsOf(joiner)).toEqual(['1-4 unavailable', 5, 6]);
+  });
+
+  test.each([
+    ['waits for its earlier IDs', 0],
+    ['republishes a message whose ID was in use', 1_000],
+  ])('a node that has lost its log %s', (_name, outage) => {
+    const network = new Network();
+    const bob = network.start(b, { settings: { maxLogEntries: 3 } });
+    for (let id = 1; id <= 10; id++) bob.receive(c, rumor('Ann', id, 'old'));
+    const ann = network.start(a, { name: 'Ann', peers: [b], settings: { antiEntropy: 100 } });
+    network.down.add(b);
+    network.run(outage);
+    if (outage > 0) ann.publish('new');
+    network.down.clear();
+    while (!ann.node.isSettled) network.run(LATENCY_MS);
+    if (outage === 0) ann.publish('new');
+    network.run(2_000);
+    expect(bob.log).toEqual(['Ann 9 old', 'Ann 10 old', 'Ann 11 new']);
+  });
+
+  test('a node drops malformed history starts', () => {
+    const malformed = [
+      range(0, 5),
+      range(6, 5),
+      range(5, 6, rumor('Ann', 6, 'x')),
+      range(5, 6, rumor('Bob', 5, 'x')),
+      range(5, 6).map((each) => ({ ...each, origin: '' })),
+      Array.from({ length: 33 }, () => range(5, 6)).flat(),
+    ];
+    const node = extended().receive(a, ...malformed.map((ranges) => historyStatus('offer', ranges, CAPABILITIES)));
+    expect(dropsOf(node)).toEqual(malformed.map(() => 'bad-status'));
+  });
+});
+
+/** Returns three signed messages of an origin. */
+function publishSigned(name: string) {
+  const node = publish(new NodeHarness({ name, ...SIGNED }), 3);
+  return node
+    .receive(a, vector())
+    .takeRumors()
+    .map((sent) => sent.rumor);
+}
