@@ -1,6 +1,7 @@
 // Tests that the origin table never fills for good: eviction, tombstones and expiry.
 
 import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
@@ -81,10 +82,16 @@ describe('evicting origins', () => {
     expect(node.log.filter((line) => line.startsWith('Ann'))).toEqual(['Ann 1 x', 'Ann 2 y']);
   });
 
-  test('two full nodes stop sending each other rumors', () => {
+  test.each(['mongering', 'tree'] as const)('two full nodes stop sending each other rumors with %s', (name) => {
     const [left, right] = [b, a].map((other) => {
       const settings = { extensions: 1, antiEntropy: 1_000 };
-      const node = new NodeHarness({ memory: MEMORY, peers: [other, c], settings, seed: other.port });
+      const node = new NodeHarness({
+        memory: MEMORY,
+        peers: [other, c],
+        settings,
+        seed: other.port,
+        strategy: BUILT_IN_STRATEGIES[name],
+      });
       flood(node, c, `fake ${other.port}`);
       return node.receive(other, status([], ALL_ORIGINS, Capability.bundles)).clear();
     }) as [NodeHarness, NodeHarness];

@@ -193,6 +193,8 @@ export class StallDetector {
   }
 
   private nextIdOf(origin: string): number {
-    return this.parts.rumors.find(origin)?.nextId ?? 1;
+    const { rumors } = this.parts;
+    // The rumors of an origin that was refused because of its age are not missing.
+    return Math.max(rumors.nextIdOf(origin), rumors.expiry?.refusedEnd(origin) ?? 0);
   }
 }

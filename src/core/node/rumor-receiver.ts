@@ -43,6 +43,7 @@ export class RumorReceiver {
     const reason = this.parts.rumors.screen(received, from);
     if (reason !== undefined) {
       this.node.strategy.delivery.acknowledge(received, from, false);
+      if (reason === 'origins-full') this.parts.stalls?.onDropped(received, reason);
       return this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
     }
     if (this.signedRumors === undefined && hasSignature(received)) this.recordSignature(received, from);

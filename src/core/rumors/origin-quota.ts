@@ -12,6 +12,7 @@
 // 2. Discovered peers displace the origins of trusted peers only to obtain their first batch of slots.
 
 import type { Context, Peer } from '../protocol/context.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from './origin.js';
@@ -122,8 +123,9 @@ export class OriginQuota implements Timer {
   private groupByIntroducer(origins: readonly Origin[]): string[][] {
     const { peers, context } = this;
     const groups = new Map<Peer | undefined, string[]>();
-    for (const { name, introducedBy: peer } of origins) {
-      if (name === context.origin) continue;
+    for (const { name, introducedBy: peer, hasMessages } of origins) {
+      // This node may have the only copy of the messages that it published in an earlier epoch.
+      if (name === context.origin || (peer === undefined && hasMessages && nodeNameOf(name) === context.name)) continue;
       const key = peer !== undefined && peers.has(peer) && !peers.isUnvalidated(peer) ? peer : undefined;
       const group = groups.get(key);
       if (group === undefined) groups.set(key, [name]);
