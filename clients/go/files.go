@@ -131,6 +131,15 @@ func (n *Node) CancelDownload(ctx context.Context, metahash string) error {
 	return wrap(err)
 }
 
+// DeleteFile deletes the file with the given metahash from the node, cancels its download, and frees the chunks that
+// no other file uses. Copies in the node's shared and downloads directories are kept. If the node has the same content
+// under several names, name selects one of them, and an empty name selects all. The call fails with codes.NotFound if
+// there is no such file.
+func (n *Node) DeleteFile(ctx context.Context, metahash, name string) error {
+	_, err := n.RPC.DeleteFile(n.OutgoingContext(ctx), &pb.DeleteFileRequest{Metahash: metahash, Name: name})
+	return wrap(err)
+}
+
 // Progress returns a single-use iterator that yields about four updates per second until the download completes or
 // fails. An emulated network advances during the iteration.
 func (d *Download) Progress() iter.Seq2[*pb.DownloadProgress, error] {

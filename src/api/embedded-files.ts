@@ -103,6 +103,17 @@ export class NodeFiles {
   }
 
   /**
+   * Deletes a file from the node, cancels its download, and frees the chunks that no other file uses. Copies in the
+   * shared and downloads directories are kept.
+   *
+   * @param options - `name` selects one file if the node has the same content under several names. Default: all names.
+   * @throws {PeersterError} `INVALID_REQUEST`, `UNKNOWN_FILE`, `DISK_FAILED` or `CLOSED`.
+   */
+  async delete(metahash: string, options: { readonly name?: string | undefined } = {}): Promise<void> {
+    await withPublicErrors(() => this.control.files.delete(metahash, options.name));
+  }
+
+  /**
    * Returns the bytes of a complete file, in pieces of up to 64 KiB.
    *
    * @throws {PeersterError} `UNKNOWN_FILE`, `INVALID_STATE` if the file is incomplete, or `DISK_FAILED`.

@@ -3,7 +3,15 @@
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
-import { cancelSearch, downloadFile, listFiles, readFile, searchFiles, shareFile } from './methods/files.js';
+import {
+  cancelSearch,
+  deleteFile,
+  downloadFile,
+  listFiles,
+  readFile,
+  searchFiles,
+  shareFile,
+} from './methods/files.js';
 import { awaitRumors, listMessages, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
 import { MessageSender, type PublishListener } from './methods/send.js';
@@ -38,6 +46,7 @@ export function createNodeService(
       cancelDownload(context.control, metahash);
       return {};
     },
+    deleteFile: (request, call) => deleteFile(context, request, call),
     getVersionVector: () => getVersionVector(context),
     awaitRumors: (request, call) => awaitRumors(context, request, call),
     watchEvents: (request, call) => watchEvents(context, request, call),

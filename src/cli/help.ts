@@ -26,6 +26,7 @@ const COMMAND_GROUPS = {
     ['search', 'search for files on other nodes'],
     ['download', 'download a file from other nodes'],
     ['files', 'list the files that a node has'],
+    ['unshare', 'delete a file from a node and free its disk space'],
   ],
   'Administration commands': [
     ['log', "check, export, compact, back up or restore a node's log"],

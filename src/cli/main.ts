@@ -18,6 +18,7 @@ const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => P
   routes: async () => (await import('./node-client/messages.js')).routesCommand,
   share: async () => (await import('./node-client/files.js')).shareCommand,
   files: async () => (await import('./node-client/files.js')).filesCommand,
+  unshare: async () => (await import('./node-client/files.js')).unshareCommand,
   download: async () => (await import('./node-client/files.js')).downloadCommand,
   log: async () => (await import('./node/log.js')).logCommand,
   call: async () => (await import('./call.js')).callCommand,

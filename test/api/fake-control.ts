@@ -28,6 +28,7 @@ export class FakeControl implements NodeControl {
   readonly files: FileControl = {
     share: rejectUnsupported,
     shareBytes: rejectUnsupported,
+    delete: rejectUnsupported,
     content: () => unsupported(),
   };
   sendErrorCount = 0;

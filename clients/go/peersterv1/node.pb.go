@@ -4402,6 +4402,99 @@ func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
+// Request message for NodeService.DeleteFile.
+type DeleteFileRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The metahash of the file to delete, as 64 hexadecimal digits.
+	Metahash string `protobuf:"bytes,1,opt,name=metahash,proto3" json:"metahash,omitempty"`
+	// Optional. The name of the file to delete, if the node has the same content under several names. If empty, all files
+	// with this metahash are deleted.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteFileRequest) Reset() {
+	*x = DeleteFileRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteFileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteFileRequest) ProtoMessage() {}
+
+func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
+func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *DeleteFileRequest) GetMetahash() string {
+	if x != nil {
+		return x.Metahash
+	}
+	return ""
+}
+
+func (x *DeleteFileRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// Response message for NodeService.DeleteFile.
+type DeleteFileResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteFileResponse) Reset() {
+	*x = DeleteFileResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteFileResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteFileResponse) ProtoMessage() {}
+
+func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
+func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+}
+
 // Request message for NodeService.GetVersionVector.
 type GetVersionVectorRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4411,7 +4504,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4423,7 +4516,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4436,7 +4529,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -4450,7 +4543,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4462,7 +4555,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4475,7 +4568,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4499,7 +4592,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4511,7 +4604,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4524,7 +4617,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -4552,7 +4645,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4564,7 +4657,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4577,7 +4670,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4598,7 +4691,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4610,7 +4703,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4623,7 +4716,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -4650,7 +4743,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4662,7 +4755,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4675,7 +4768,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -4787,7 +4880,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4799,7 +4892,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4812,7 +4905,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -4964,7 +5057,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4976,7 +5069,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4989,7 +5082,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 // Response message for NodeService.Shutdown.
@@ -5001,7 +5094,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5013,7 +5106,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5026,7 +5119,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -5289,7 +5382,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"3\n" +
 	"\x15CancelDownloadRequest\x12\x1a\n" +
 	"\bmetahash\x18\x01 \x01(\tR\bmetahash\"\x18\n" +
-	"\x16CancelDownloadResponse\"\x19\n" +
+	"\x16CancelDownloadResponse\"C\n" +
+	"\x11DeleteFileRequest\x12\x1a\n" +
+	"\bmetahash\x18\x01 \x01(\tR\bmetahash\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x14\n" +
+	"\x12DeleteFileResponse\"\x19\n" +
 	"\x17GetVersionVectorRequest\"b\n" +
 	"\x18GetVersionVectorResponse\x12F\n" +
 	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\x91\x01\n" +
@@ -5388,7 +5485,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
 	"\x11EVENT_KIND_FORKED\x10\x16\x12\x1b\n" +
 	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
-	"\x0eEVENT_KIND_GAP\x10\x182\xca\r\n" +
+	"\x0eEVENT_KIND_GAP\x10\x182\x99\x0e\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
@@ -5408,7 +5505,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\tListFiles\x12\x1d.peerster.v1.ListFilesRequest\x1a\x1e.peerster.v1.ListFilesResponse\x12U\n" +
 	"\fDownloadFile\x12 .peerster.v1.DownloadFileRequest\x1a!.peerster.v1.DownloadFileResponse0\x01\x12I\n" +
 	"\bReadFile\x12\x1c.peerster.v1.ReadFileRequest\x1a\x1d.peerster.v1.ReadFileResponse0\x01\x12Y\n" +
-	"\x0eCancelDownload\x12\".peerster.v1.CancelDownloadRequest\x1a#.peerster.v1.CancelDownloadResponse\x12_\n" +
+	"\x0eCancelDownload\x12\".peerster.v1.CancelDownloadRequest\x1a#.peerster.v1.CancelDownloadResponse\x12M\n" +
+	"\n" +
+	"DeleteFile\x12\x1e.peerster.v1.DeleteFileRequest\x1a\x1f.peerster.v1.DeleteFileResponse\x12_\n" +
 	"\x10GetVersionVector\x12$.peerster.v1.GetVersionVectorRequest\x1a%.peerster.v1.GetVersionVectorResponse\x12P\n" +
 	"\vAwaitRumors\x12\x1f.peerster.v1.AwaitRumorsRequest\x1a .peerster.v1.AwaitRumorsResponse\x12R\n" +
 	"\vWatchEvents\x12\x1f.peerster.v1.WatchEventsRequest\x1a .peerster.v1.WatchEventsResponse0\x01\x12G\n" +
@@ -5428,7 +5527,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
@@ -5495,49 +5594,51 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*ReadFileResponse)(nil),          // 62: peerster.v1.ReadFileResponse
 	(*CancelDownloadRequest)(nil),     // 63: peerster.v1.CancelDownloadRequest
 	(*CancelDownloadResponse)(nil),    // 64: peerster.v1.CancelDownloadResponse
-	(*GetVersionVectorRequest)(nil),   // 65: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 66: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 67: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 68: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 69: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 70: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 71: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 72: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 73: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),     // 74: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 75: google.protobuf.Duration
+	(*DeleteFileRequest)(nil),         // 65: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),        // 66: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),   // 67: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 68: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 69: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 70: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 71: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 72: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 73: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 74: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 75: peerster.v1.ShutdownResponse
+	(*timestamppb.Timestamp)(nil),     // 76: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 77: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,  // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,  // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	7,  // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	74, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	76, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	10, // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	11, // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	16, // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	13, // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	74, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	76, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	12, // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	19, // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	18, // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
 	17, // 12: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
-	75, // 13: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	77, // 13: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
 	2,  // 14: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	75, // 15: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	75, // 16: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	77, // 15: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	77, // 16: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
 	0,  // 17: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
 	24, // 18: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	75, // 19: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	77, // 19: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
 	8,  // 20: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
 	24, // 21: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	75, // 22: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	77, // 22: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
 	29, // 23: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	30, // 24: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
 	31, // 25: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
 	8,  // 26: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
 	38, // 27: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
 	38, // 28: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	74, // 29: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	76, // 29: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
 	3,  // 30: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
 	4,  // 31: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
 	41, // 32: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
@@ -5553,13 +5654,13 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	60, // 42: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
 	9,  // 43: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	9,  // 44: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	75, // 45: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	77, // 45: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
 	9,  // 46: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	6,  // 47: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
 	29, // 48: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	71, // 49: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	73, // 49: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
 	6,  // 50: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	74, // 51: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	76, // 51: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
 	7,  // 52: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
 	9,  // 53: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	42, // 54: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
@@ -5581,33 +5682,35 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	56, // 70: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
 	61, // 71: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
 	63, // 72: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	65, // 73: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	67, // 74: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	69, // 75: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	72, // 76: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	15, // 77: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	21, // 78: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	23, // 79: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	26, // 80: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	28, // 81: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	33, // 82: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	35, // 83: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	37, // 84: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	40, // 85: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	45, // 86: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	47, // 87: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	49, // 88: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	52, // 89: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	55, // 90: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	57, // 91: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	62, // 92: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	64, // 93: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	66, // 94: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	68, // 95: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	70, // 96: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	73, // 97: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	77, // [77:98] is the sub-list for method output_type
-	56, // [56:77] is the sub-list for method input_type
+	65, // 73: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	67, // 74: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	69, // 75: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	71, // 76: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	74, // 77: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	15, // 78: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	21, // 79: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	23, // 80: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	26, // 81: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	28, // 82: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	33, // 83: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	35, // 84: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	37, // 85: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	40, // 86: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	45, // 87: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	47, // 88: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	49, // 89: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	52, // 90: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	55, // 91: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	57, // 92: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	62, // 93: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	64, // 94: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	66, // 95: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	68, // 96: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	70, // 97: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	72, // 98: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	75, // 99: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	78, // [78:100] is the sub-list for method output_type
+	56, // [56:78] is the sub-list for method input_type
 	56, // [56:56] is the sub-list for extension type_name
 	56, // [56:56] is the sub-list for extension extendee
 	0,  // [0:56] is the sub-list for field type_name
@@ -5641,7 +5744,7 @@ func file_peerster_v1_node_proto_init() {
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[63].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[65].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
@@ -5652,7 +5755,7 @@ func file_peerster_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   67,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

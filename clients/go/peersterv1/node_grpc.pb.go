@@ -68,6 +68,7 @@ const (
 	NodeService_DownloadFile_FullMethodName      = "/peerster.v1.NodeService/DownloadFile"
 	NodeService_ReadFile_FullMethodName          = "/peerster.v1.NodeService/ReadFile"
 	NodeService_CancelDownload_FullMethodName    = "/peerster.v1.NodeService/CancelDownload"
+	NodeService_DeleteFile_FullMethodName        = "/peerster.v1.NodeService/DeleteFile"
 	NodeService_GetVersionVector_FullMethodName  = "/peerster.v1.NodeService/GetVersionVector"
 	NodeService_AwaitRumors_FullMethodName       = "/peerster.v1.NodeService/AwaitRumors"
 	NodeService_WatchEvents_FullMethodName       = "/peerster.v1.NodeService/WatchEvents"
@@ -219,7 +220,8 @@ type NodeServiceClient interface {
 	// Makes a file available for other nodes to search for and download.
 	//
 	// Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-	// the content into its chunk store, so later changes to the original file have no effect.
+	// the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+	// with the same name. A node with a data directory keeps its files across restarts.
 	//
 	// Errors:
 	//
@@ -264,6 +266,16 @@ type NodeServiceClient interface {
 	//
 	// - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
 	CancelDownload(ctx context.Context, in *CancelDownloadRequest, opts ...grpc.CallOption) (*CancelDownloadResponse, error)
+	// Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+	//
+	// The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+	// downloads directories and on other nodes are not affected.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+	// - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+	DeleteFile(ctx context.Context, in *DeleteFileRequest, opts ...grpc.CallOption) (*DeleteFileResponse, error)
 	// Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
 	// every rumor.
 	GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error)
@@ -511,6 +523,16 @@ func (c *nodeServiceClient) CancelDownload(ctx context.Context, in *CancelDownlo
 	return out, nil
 }
 
+func (c *nodeServiceClient) DeleteFile(ctx context.Context, in *DeleteFileRequest, opts ...grpc.CallOption) (*DeleteFileResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteFileResponse)
+	err := c.cc.Invoke(ctx, NodeService_DeleteFile_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *nodeServiceClient) GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetVersionVectorResponse)
@@ -705,7 +727,8 @@ type NodeServiceServer interface {
 	// Makes a file available for other nodes to search for and download.
 	//
 	// Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-	// the content into its chunk store, so later changes to the original file have no effect.
+	// the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+	// with the same name. A node with a data directory keeps its files across restarts.
 	//
 	// Errors:
 	//
@@ -750,6 +773,16 @@ type NodeServiceServer interface {
 	//
 	// - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
 	CancelDownload(context.Context, *CancelDownloadRequest) (*CancelDownloadResponse, error)
+	// Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+	//
+	// The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+	// downloads directories and on other nodes are not affected.
+	//
+	// Errors:
+	//
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+	// - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+	DeleteFile(context.Context, *DeleteFileRequest) (*DeleteFileResponse, error)
 	// Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
 	// every rumor.
 	GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error)
@@ -838,6 +871,9 @@ func (UnimplementedNodeServiceServer) ReadFile(*ReadFileRequest, grpc.ServerStre
 }
 func (UnimplementedNodeServiceServer) CancelDownload(context.Context, *CancelDownloadRequest) (*CancelDownloadResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method CancelDownload not implemented")
+}
+func (UnimplementedNodeServiceServer) DeleteFile(context.Context, *DeleteFileRequest) (*DeleteFileResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method DeleteFile not implemented")
 }
 func (UnimplementedNodeServiceServer) GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetVersionVector not implemented")
@@ -1139,6 +1175,24 @@ func _NodeService_CancelDownload_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NodeService_DeleteFile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteFileRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).DeleteFile(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_DeleteFile_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).DeleteFile(ctx, req.(*DeleteFileRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _NodeService_GetVersionVector_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetVersionVectorRequest)
 	if err := dec(in); err != nil {
@@ -1258,6 +1312,10 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CancelDownload",
 			Handler:    _NodeService_CancelDownload_Handler,
+		},
+		{
+			MethodName: "DeleteFile",
+			Handler:    _NodeService_DeleteFile_Handler,
 		},
 		{
 			MethodName: "GetVersionVector",

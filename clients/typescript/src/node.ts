@@ -414,6 +414,18 @@ export class Node implements AsyncDisposable {
   }
 
   /**
+   * Deletes a file from the node, cancels its download, and frees the chunks that no other file uses. Copies in the
+   * node's shared and downloads directories are kept.
+   *
+   * @param metahash - The file's metahash, as 64 hexadecimal digits.
+   * @param options - `name` selects one file if the node has the same content under several names. Default: all names.
+   * @throws {PeersterError} `UNKNOWN_FILE` if the node has no such file.
+   */
+  async deleteFile(metahash: string, { name = '', ...options }: CallOptions & { name?: string } = {}): Promise<void> {
+    await this.rpc.deleteFile({ metahash, name }, options);
+  }
+
+  /**
    * Yields the bytes of a shared or downloaded file, in order.
    *
    * @throws {PeersterError} `UNKNOWN_FILE`, or `INVALID_STATE` if the file is incomplete.

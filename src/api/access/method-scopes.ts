@@ -28,6 +28,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     DownloadFile: 'write',
     ReadFile: 'read',
     CancelDownload: 'write',
+    DeleteFile: 'write',
     GetVersionVector: 'read',
     AwaitRumors: 'read',
     WatchEvents: 'read',

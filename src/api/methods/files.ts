@@ -54,6 +54,11 @@ export const listFiles: NodeHandler<'listFiles'> = ({ control }, request) => {
   return { files: page.map(toFile), nextPageToken };
 };
 
+export const deleteFile: NodeHandler<'deleteFile'> = async ({ control }, { metahash, name }) => {
+  await control.files.delete(metahash, name === '' ? undefined : name);
+  return {};
+};
+
 export const readFile: NodeHandler<'readFile'> = async function* ({ control }, { metahash }) {
   for await (const data of control.files.content(metahash.toLowerCase())) yield { data };
 };

@@ -1,4 +1,4 @@
-// The file sharing commands: `peerster files`, `share`, `download` and `search`.
+// The file sharing commands: `peerster files`, `share`, `unshare`, `download` and `search`.
 import { createReadStream, createWriteStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -6,7 +6,8 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { formatBytes } from '../../core/format.js';
-import { escapeName } from '../../core/protocol/names.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { escapeName, findEquivalentName } from '../../core/protocol/names.js';
 import {
   type DownloadProgress,
   NodeFile,
@@ -107,6 +108,38 @@ async function* withProgress(bytes: AsyncIterable<Uint8Array>, size: number, io:
       progress.show(formatProgressBar(sent, size, (sent * 1_000) / (performance.now() - startedAt)));
   }
   progress.clear();
+}
+
+const UNSHARE_EXAMPLES = ['peerster unshare film.mp4', 'peerster unshare 9f86…0a08'];
+
+/** The `peerster unshare FILE` command. */
+export const unshareCommand = commanderCommand((io) =>
+  nodeClientParser(
+    'unshare',
+    'Deletes a shared or downloaded file from a node and frees the chunks that no other file uses. The original file and the copy in the downloads directory are kept.',
+    UNSHARE_EXAMPLES,
+  )
+    .argument('<file>', "the file's name at the node, or a metahash to delete all files with that content")
+    .action((file: string, flags: NodeClientFlags) => unshareFile(file, flags, io)),
+);
+
+async function unshareFile(file: string, flags: NodeClientFlags, io: Io): Promise<void> {
+  await withNodeConnection(flags, async (node) => {
+    if (/^[0-9a-f]{64}$/i.test(file)) return node.deleteFile(file);
+    const files = await node.files();
+    const name = findEquivalentName(
+      file,
+      files.map((each) => each.name),
+    );
+    const found = files.find((each) => each.name === name);
+    if (found === undefined)
+      throw new PeersterError(
+        'UNKNOWN_FILE',
+        `the node has no file named ${escapeName(file)}; run "peerster files" to list its files`,
+      );
+    await node.deleteFile(found.metahash, { name: found.name });
+  });
+  io.out(`deleted ${escapeName(file)}\n`);
 }
 
 interface DownloadFlags extends NodeClientFlags {

@@ -77,9 +77,19 @@ export class LocalFile {
   }
 }
 
+/** The persistent copy of a catalog. See `FileHost`. */
+interface CatalogStore {
+  readonly restoredFiles: readonly LocalFile[];
+  recordFile(name: string, file: LocalFile | undefined): void;
+}
+
 /** A node's shared, downloading and downloaded files, in insertion order. File names are unique. */
 export class FileCatalog {
   private readonly byName = new Map<string, LocalFile>();
+
+  constructor(private readonly store?: CatalogStore) {
+    for (const file of store?.restoredFiles ?? []) this.byName.set(file.name, file);
+  }
 
   get all(): Iterable<LocalFile> {
     return this.byName.values();
@@ -101,9 +111,15 @@ export class FileCatalog {
       throw limitError(
         'TOO_MANY_FILES',
         'sharedFiles',
-        `too many files (limit: ${LIMITS.sharedFiles} per node); start another node to share more`,
+        `too many files (limit: ${LIMITS.sharedFiles} per node); delete files that are no longer needed`,
       );
     this.byName.set(file.name, file);
+    this.store?.recordFile(file.name, file);
     return file;
+  }
+
+  remove(name: string): void {
+    this.byName.delete(name);
+    this.store?.recordFile(name, undefined);
   }
 }

@@ -217,7 +217,8 @@ export class Download implements BlockReceiver {
   private findOrAddFile(): LocalFile {
     const { name, metahash } = this.spec;
     const known = this.shared.catalog.find(metahash);
-    if (known?.name === name) return known;
+    // A restored file has the wrong number of chunks if its root block was lost.
+    if (known?.name === name && known.chunkCount === this.hashTree.chunkCount) return known;
     return this.shared.catalog.put(
       LocalFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size),
     );

@@ -1,6 +1,8 @@
 // The interface between file sharing and the host's content-addressed block store. The core performs no I/O, so the
 // host reports the results of slow operations later, through the callbacks of `FileSharing`.
 
+import type { LocalFile } from './catalog.js';
+
 /** A run of consecutive chunks in a file that is being downloaded. */
 export interface ChunkRange {
   /** ID of the download. */
@@ -25,6 +27,13 @@ export interface AssemblyRequest {
  * metafile or tree block of at most 8 KiB, and its key is its hash in hex.
  */
 export interface FileHost {
+  /** The files that the node had before it restarted, in the order in which they were added. */
+  readonly restoredFiles: readonly LocalFile[];
+  /**
+   * Reports that a name now refers to `file`, or to no file. The host persists the change. If the name referred to other
+   * content before, the host later frees the blocks that `FileSharing.listUsedMetahashes` does not lead to.
+   */
+  recordFile(name: string, file: LocalFile | undefined): void;
   /** Returns the 32-byte SHA-256 hash of `bytes`. */
   sha256(bytes: Uint8Array): Uint8Array;
   /** Returns the length of a stored block in bytes, or -1 if the block is not stored. */

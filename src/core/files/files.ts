@@ -48,7 +48,7 @@ export class FileSharing implements Timer {
   ) {
     const reads = new PendingReads(host);
     this.requestHandler = new DataRequestHandler(context, settings, host, reads, router);
-    const catalog = new FileCatalog();
+    const catalog = new FileCatalog(host);
     const requests = new Map<string, BlockRequest>();
     this.shared = { context, settings, host, reads, router, finder, catalog, requests, running: this.downloads };
   }
@@ -96,6 +96,33 @@ export class FileSharing implements Timer {
     download?.cancel();
     this.rearm();
     return download !== undefined;
+  }
+
+  /**
+   * Removes the files with this metahash from the catalog, and cancels their download.
+   *
+   * @param name If set, other files with the same content are kept.
+   * @throws PeersterError with code INVALID_REQUEST or UNKNOWN_FILE.
+   */
+  delete(metahash: string, name?: string): void {
+    if (fromHex(metahash) === undefined)
+      throw new PeersterError('INVALID_REQUEST', 'invalid metahash: must be 64 hex digits');
+    const matches = (file: Pick<SharedFile, 'name' | 'metahash'>): boolean =>
+      file.metahash === metahash.toLowerCase() && (name === undefined || file.name === name);
+    const files = [...this.localFiles].filter(matches);
+    const isDownloading = [...this.running].some(({ spec }) => matches(spec));
+    if (files.length === 0 && !isDownloading)
+      throw new PeersterError(
+        'UNKNOWN_FILE',
+        `no file with this metahash${name === undefined ? '' : ' and name'}; list the node's files to find it`,
+      );
+    if (isDownloading) this.cancel(metahash);
+    for (const file of files) this.shared.catalog.remove(file.name);
+  }
+
+  /** Returns the metahashes of the files and downloads whose blocks the host must keep. */
+  listUsedMetahashes(): Set<string> {
+    return new Set([...Array.from(this.localFiles, ({ metahash }) => metahash), ...this.downloads.keys()]);
   }
 
   /** The downloads that have neither completed nor failed. */

@@ -66,7 +66,7 @@ export interface DiskWithSyncHook {
   onSync: (ms: number) => void;
 }
 
-/** Asynchronous operations that share and read a node's files. */
+/** Asynchronous operations that share, read and delete a node's files. */
 export interface FileControl {
   /**
    * Shares a file from the node's shared directory.
@@ -85,6 +85,11 @@ export interface FileControl {
    *   fails.
    */
   content(metahash: string): AsyncIterable<Uint8Array>;
+  /**
+   * Deletes the files with this metahash, or only the file called `name`, and frees the chunks that no other file uses.
+   * Rejects with INVALID_REQUEST, UNKNOWN_FILE or DISK_FAILED.
+   */
+  delete(metahash: string, name: string | undefined): Promise<void>;
 }
 
 /** A change to a node's peers that a client has requested. */

@@ -24,6 +24,7 @@ import { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
 import { processMemory } from '../process-memory.js';
+import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
@@ -204,7 +205,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   const storedPeers = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());
-  const { volume, storage, logDisk } =
+  const { storedFiles, storage, logDisk } =
     directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {
     const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
@@ -229,7 +230,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     const advertisedHost = options.advertised && canonicalHost(advertised.host);
     const node = new UdpNode({
       ...options,
-      volume,
+      storedFiles,
       storage,
       logDisk,
       info,
@@ -245,7 +246,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     return node;
   } catch (error) {
     await storage?.close();
-    if (volume !== undefined) closeVolume(volume);
+    if (storedFiles !== undefined) closeVolume(storedFiles.volume);
     throw error;
   }
 }
@@ -302,6 +303,13 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
     // Import lazily because most nodes have no data directory.
     const { openLogDirectory } = await import('../storage/log/directory-disk.js');
     const { openNodeStorage } = await import('../storage/open-node-storage.js');
+    const storedFiles = await openStoredFiles(directory, volume, (count) =>
+      report(
+        'warn',
+        `files recovered from chunks without a stored name: ${count}; they are listed as "recovered-..." by "peerster files", and "peerster unshare" deletes them`,
+        { directory },
+      ),
+    );
     const logDisk = openLogDirectory(directory);
     const storage = openNodeStorage(logDisk, {
       ...options,
@@ -336,7 +344,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
         ),
     });
     await storage.opened();
-    return { volume, storage, logDisk };
+    return { storedFiles, storage, logDisk };
   } catch (error) {
     closeVolume(volume);
     throw error;

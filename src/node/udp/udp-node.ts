@@ -30,8 +30,8 @@ import type { LimitMonitor } from '../limit-monitor.js';
 import { createClusterWarner } from '../logging/cluster-warnings.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { StallLogger } from '../logging/stall-logger.js';
+import type { StoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
-import type { Volume } from '../storage/blobs/volume.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
 import { type Address, parseAddress } from './addresses/address.js';
@@ -86,7 +86,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.socket = parts.socket;
     this.fileStore = new FileStore(
       parts.directories,
-      parts.volume,
+      parts.storedFiles,
       (act) => this.command(({ files }) => act(files)),
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
@@ -97,7 +97,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       createClusterWarner(parts.cluster, parts.report, () => this.clock.now()),
     );
     // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
-    if (parts.volume !== undefined) void this.node.files;
+    if (parts.storedFiles !== undefined) void this.node.files;
     this.oldestRecorded = this.endpoint.node.log.oldest;
     this.configuredPeers = this.makeConfiguredPeers();
     for (const { address, resolved } of parts.startupPeers) this.configuredPeers.track(address, resolved);
@@ -364,8 +364,8 @@ interface UdpNodeParts {
   readonly report: DiagnosticReporter;
   readonly limits: LimitMonitor;
   readonly directories: Directories;
-  /** The block volume of the data directory, if any. The node takes ownership of the volume. */
-  readonly volume: Volume | undefined;
+  /** The files in the data directory, if any. The node takes ownership of their volume. */
+  readonly storedFiles: StoredFiles | undefined;
   /** Signing configuration, or undefined if the node does not sign its rumors. */
   readonly signing: SigningOptions | undefined;
   /** The persistent storage, if any. The node takes ownership of the storage. */

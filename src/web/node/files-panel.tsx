@@ -7,7 +7,7 @@ import { readAll } from '../../../clients/typescript/src/values.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { formatBytes } from '../../core/format.js';
 import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
-import { CommandButton, CommandError, CopyButton, Table, TextField } from '../ui/controls.js';
+import { CommandButton, CommandError, ConfirmButton, CopyButton, Table, TextField } from '../ui/controls.js';
 import { useFileDrop, usePoll } from '../ui/hooks.js';
 import {
   describeAvailability,
@@ -45,7 +45,7 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
   return (
     <>
       {uploads && <SharePanel uploads={uploads} names={names} />}
-      <FileTable session={session} rows={rows} isLoaded={list.response.value !== undefined} />
+      <FileTable session={session} rows={rows} isLoaded={list.response.value !== undefined} onDeleted={list.refresh} />
       <SearchPanel session={session} rows={rows} />
       <DownloadForm session={session} names={names} />
     </>
@@ -116,22 +116,31 @@ interface FileTableProps {
   readonly rows: readonly FileRow[];
   /** Whether the file list has been loaded. */
   readonly isLoaded: boolean;
+  readonly onDeleted: () => void;
 }
 
 /** Table of the node's files, including downloads in progress. */
-function FileTable({ session, rows, isLoaded }: FileTableProps) {
+function FileTable({ session, rows, isLoaded, onDeleted }: FileTableProps) {
   if (rows.length === 0) return isLoaded ? <p class="quiet">This node has no files yet.</p> : null;
   return (
     <Table columns={['File', 'Size', 'Metahash']} hasActions more={rows.length - MAX_DISPLAYED_FILES}>
       {rows.slice(0, MAX_DISPLAYED_FILES).map((row) => (
-        <FileTableRow key={`${row.metahash} ${row.name}`} session={session} row={row} />
+        <FileTableRow key={`${row.metahash} ${row.name}`} session={session} row={row} onDeleted={onDeleted} />
       ))}
     </Table>
   );
 }
 
-function FileTableRow({ session, row }: { readonly session: NodeSession; readonly row: FileRow }) {
-  const { name, metahash, size } = row;
+function FileTableRow({
+  session,
+  row,
+  onDeleted,
+}: Pick<FileTableProps, 'session' | 'onDeleted'> & { readonly row: FileRow }) {
+  const { name, metahash, size, download } = row;
+  const deleteFile = async (): Promise<void> => {
+    await session.client.deleteFile({ metahash, name });
+    onDeleted();
+  };
   return (
     <tr>
       <th scope="row">
@@ -143,7 +152,12 @@ function FileTableRow({ session, row }: { readonly session: NodeSession; readonl
         <code>{metahash.slice(0, 8)}…</code> <CopyButton text={metahash} what={`the metahash of ${name}`} />
       </td>
       <td>
-        <FileActions session={session} row={row} />
+        <FileActions session={session} row={row} />{' '}
+        {download === undefined && (
+          <ConfirmButton question="Delete this file from the node?" confirmLabel="Delete" onCommand={deleteFile}>
+            Delete
+          </ConfirmButton>
+        )}
       </td>
     </tr>
   );

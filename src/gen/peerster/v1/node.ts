@@ -1336,6 +1336,21 @@ export interface CancelDownloadRequest {
 export interface CancelDownloadResponse {
 }
 
+/** Request message for NodeService.DeleteFile. */
+export interface DeleteFileRequest {
+  /** Required. The metahash of the file to delete, as 64 hexadecimal digits. */
+  metahash: string;
+  /**
+   * Optional. The name of the file to delete, if the node has the same content under several names. If empty, all files
+   * with this metahash are deleted.
+   */
+  name: string;
+}
+
+/** Response message for NodeService.DeleteFile. */
+export interface DeleteFileResponse {
+}
+
 /** Request message for NodeService.GetVersionVector. */
 export interface GetVersionVectorRequest {
 }
@@ -7665,6 +7680,143 @@ export const CancelDownloadResponse: MessageFns<CancelDownloadResponse> = {
   },
 };
 
+function createBaseDeleteFileRequest(): DeleteFileRequest {
+  return { metahash: "", name: "" };
+}
+
+export const DeleteFileRequest: MessageFns<DeleteFileRequest> = {
+  encode(message: DeleteFileRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.metahash !== "") {
+      writer.uint32(10).string(message.metahash);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteFileRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteFileRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.metahash = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): DeleteFileRequest {
+    return {
+      metahash: isSet(object.metahash) ? globalThis.String(object.metahash) : "",
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+    };
+  },
+
+  toJSON(message: DeleteFileRequest): unknown {
+    const obj: any = {};
+    if (message.metahash !== "") {
+      obj.metahash = message.metahash;
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<DeleteFileRequest>): DeleteFileRequest {
+    return DeleteFileRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeleteFileRequest>): DeleteFileRequest {
+    const message = createBaseDeleteFileRequest();
+    message.metahash = object.metahash ?? "";
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseDeleteFileResponse(): DeleteFileResponse {
+  return {};
+}
+
+export const DeleteFileResponse: MessageFns<DeleteFileResponse> = {
+  encode(_: DeleteFileResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteFileResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteFileResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): DeleteFileResponse {
+    return {};
+  },
+
+  toJSON(_: DeleteFileResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<DeleteFileResponse>): DeleteFileResponse {
+    return DeleteFileResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<DeleteFileResponse>): DeleteFileResponse {
+    const message = createBaseDeleteFileResponse();
+    return message;
+  },
+};
+
 function createBaseGetVersionVectorRequest(): GetVersionVectorRequest {
   return {};
 }
@@ -8939,7 +9091,8 @@ export const NodeServiceDefinition = {
      * Makes a file available for other nodes to search for and download.
      *
      * Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-     * the content into its chunk store, so later changes to the original file have no effect.
+     * the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+     * with the same name. A node with a data directory keeps its files across restarts.
      *
      * Errors:
      *
@@ -9023,6 +9176,25 @@ export const NodeServiceDefinition = {
       requestType: CancelDownloadRequest as typeof CancelDownloadRequest,
       requestStream: false,
       responseType: CancelDownloadResponse as typeof CancelDownloadResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+     *
+     * The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+     * downloads directories and on other nodes are not affected.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+     * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+     */
+    deleteFile: {
+      name: "DeleteFile",
+      requestType: DeleteFileRequest as typeof DeleteFileRequest,
+      requestStream: false,
+      responseType: DeleteFileResponse as typeof DeleteFileResponse,
       responseStream: false,
       options: {},
     },
@@ -9278,7 +9450,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * Makes a file available for other nodes to search for and download.
    *
    * Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-   * the content into its chunk store, so later changes to the original file have no effect.
+   * the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+   * with the same name. A node with a data directory keeps its files across restarts.
    *
    * Errors:
    *
@@ -9342,6 +9515,21 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     request: CancelDownloadRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CancelDownloadResponse>>;
+  /**
+   * Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+   *
+   * The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+   * downloads directories and on other nodes are not affected.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+   * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+   */
+  deleteFile(
+    request: DeleteFileRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<DeleteFileResponse>>;
   /**
    * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
    * every rumor.
@@ -9574,7 +9762,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * Makes a file available for other nodes to search for and download.
    *
    * Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-   * the content into its chunk store, so later changes to the original file have no effect.
+   * the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+   * with the same name. A node with a data directory keeps its files across restarts.
    *
    * Errors:
    *
@@ -9638,6 +9827,21 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<CancelDownloadRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CancelDownloadResponse>;
+  /**
+   * Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+   *
+   * The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+   * downloads directories and on other nodes are not affected.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+   * - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
+   */
+  deleteFile(
+    request: DeepPartial<DeleteFileRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<DeleteFileResponse>;
   /**
    * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
    * every rumor.

@@ -1,10 +1,15 @@
 // Content-addressed storage for the blocks of shared files: chunks, metafiles and hash tree blocks.
 //
-// All blocks are stored in one append-only file of fixed-size slots (see volume.ts). Slots are grouped into pages,
+// All blocks are stored in one file of fixed-size slots (see volume.ts). Slots are grouped into pages,
 // which are the unit of caching. A new block goes into a page in memory and is written to the file shortly afterward.
+//
+// New blocks are appended. `collectGarbage` removes unused blocks by mark and sweep, and then compacts the file by
+// moving the last blocks into the free slots. A block is synced in its new slot before the journal refers to that slot,
+// and the file is truncated last, so a crash at any point loses no block that is in use.
 //
 // Invariant: the slots below `savedSlots` are in the file, and the page of every other used slot is in memory.
 
+import { lowerBound } from '../../../core/collections.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import { OpenFile, writeFullySync } from './open-file.js';
@@ -62,6 +67,13 @@ export class BlockStore {
   private lastReadPage = -1;
   private saveTimer: NodeJS.Timeout | undefined;
   private isClosed = false;
+  /** One byte per slot, which is 1 if the block is in use. Defined only during the mark phase of a collection. */
+  private marks: Uint8Array | undefined;
+  /** Resolves when the compaction in progress ends. Until then, reads wait and new blocks stay in `postponed`. */
+  private compaction: Promise<void> | undefined;
+  private readonly postponed = new Map<string, Uint8Array>();
+  /** The operations that depend on the current slots. A compaction waits for them. */
+  private readonly operations = new Set<Promise<unknown>>();
 
   constructor(
     private readonly callbacks: StoreCallbacks,
@@ -72,14 +84,15 @@ export class BlockStore {
     this.savedSlots = volume.slots;
   }
 
-  /** Whether the store can accept more blocks. False while too many pages are waiting to be written. */
+  /** Whether the store can accept more blocks. False while too many pages are waiting to be written, and during a compaction. */
   get hasCapacity(): boolean {
-    return this.unsavedPages < MAX_UNSAVED_PAGES;
+    return this.compaction === undefined && this.unsavedPages < MAX_UNSAVED_PAGES;
   }
 
   /** Resolves when the store can accept more blocks. Rejects with DISK_FAILED. */
   async waitForCapacity(): Promise<void> {
-    while (!this.hasCapacity) await this.saveSlots((this.firstUnsavedPage + 1) * SLOTS_PER_PAGE);
+    while (!this.hasCapacity)
+      await this.withStableSlots(() => this.saveSlots((this.firstUnsavedPage + 1) * SLOTS_PER_PAGE));
   }
 
   /**
@@ -88,7 +101,11 @@ export class BlockStore {
    *
    * @throws DISK_FAILED. The blocks stay in memory, and the write is retried later.
    */
-  async save(): Promise<void> {
+  save(): Promise<void> {
+    return this.withStableSlots(() => this.saveAll());
+  }
+
+  private async saveAll(): Promise<void> {
     clearTimeout(this.saveTimer);
     this.saveTimer = undefined;
     await this.saveSlots(this.slots);
@@ -103,10 +120,56 @@ export class BlockStore {
   /**
    * Writes all blocks and syncs them to disk, so that they survive a power failure. A temporary store is not synced.
    */
-  async sync(): Promise<void> {
-    await this.save();
-    const { journal } = this.volume;
-    if (journal !== undefined) await Promise.all([this.file.sync(), journal.sync()]).catch(throwUnwritable);
+  sync(): Promise<void> {
+    return this.withStableSlots(async () => {
+      await this.saveAll();
+      const { journal } = this.volume;
+      if (journal !== undefined) await Promise.all([this.file.sync(), journal.sync()]).catch(throwUnwritable);
+    });
+  }
+
+  /**
+   * Concatenates blocks in `target`, and returns the part of `target` that they fill. Does not add pages to the cache.
+   *
+   * @throws DISK_FAILED if a block is missing or unreadable.
+   */
+  readBlocks(
+    hashes: readonly string[],
+    target: Buffer = Buffer.allocUnsafe(hashes.length * CHUNK_BYTES),
+  ): Promise<Buffer> {
+    return this.withStableSlots(async () => {
+      let end = 0;
+      for (const { slot, bytes } of this.findExtents(hashes) ?? throwUnreadable(new Error('a chunk is missing')))
+        await this.copy(slot, 0, target.subarray(end, (end += bytes)));
+      return target.subarray(0, end);
+    });
+  }
+
+  /**
+   * Removes the blocks that are not in use and shrinks the file. Collections must not overlap.
+   *
+   * @param mark Must call `lengthOf` for every block that is in use. Blocks that other callers look up or add in the
+   *   meantime are also kept, so downloads and uploads can continue.
+   * @throws DISK_FAILED
+   */
+  async collectGarbage(mark: () => Promise<void>): Promise<void> {
+    const marks = (this.marks = new Uint8Array(this.slots));
+    await mark().finally(() => (this.marks = undefined));
+    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+    const used: number[] = [];
+    for (let slot = 0; slot < this.slots; slot++) if (marks[slot] !== 0) used.push(slot);
+    let hasGarbage = this.slots - used.length >= SLOTS_PER_PAGE;
+    this.volume.blocks.remap((slot) => {
+      hasGarbage ||= marks[slot] === 0;
+      return marks[slot] === 0 ? -1 : slot;
+    });
+    if (!hasGarbage) return;
+    const work = this.compact(used);
+    this.compaction = work.catch(() => {}).then(() => this.endCompaction());
+    await this.compaction;
+    await work.catch((error: Error) =>
+      error instanceof PeersterError ? Promise.reject(error) : throwUnwritable(error),
+    );
   }
 
   /**
@@ -127,19 +190,23 @@ export class BlockStore {
 
   /** Returns the size of a block in bytes, or -1 if the block is not stored. */
   lengthOf(hash: string): number {
-    return this.volume.blocks.get(hash)?.bytes ?? -1;
+    const block = this.volume.blocks.get(hash);
+    if (block === undefined) return this.postponed.get(hash)?.length ?? -1;
+    this.marks?.fill(1, block.slot, block.slot + 1);
+    return block.bytes;
   }
 
   /** Adds a block to the store, unless a block with the same hash is already stored. */
   put(hash: string, bytes: Uint8Array): void {
     const { blocks, journal } = this.volume;
-    if (blocks.get(hash) !== undefined) return;
+    if (this.lengthOf(hash) >= 0) return;
+    if (this.compaction !== undefined) return void this.postponed.set(hash, new Uint8Array(bytes));
     const slot = this.slots++;
     blocks.set(hash, { slot, bytes: bytes.length });
     const page = this.pages.get(pageOf(slot)) ?? this.addPage(pageOf(slot));
     page.bytes.set(bytes, (slot % SLOTS_PER_PAGE) * CHUNK_BYTES);
     // Write errors are reported through `onFailure`.
-    if (this.slots % SLOTS_PER_PAGE === 0) this.saveSlots(this.slots).catch(() => {});
+    if (this.slots % SLOTS_PER_PAGE === 0) this.withStableSlots(() => this.saveSlots(this.slots)).catch(() => {});
     if (journal === undefined) return;
     journal.append(slot, bytes.length, hash);
     this.saveAfter(SAVE_DELAY_MS);
@@ -150,6 +217,13 @@ export class BlockStore {
    * undefined if the block is missing or unreadable.
    */
   read(hash: string, onRead: (bytes: Uint8Array | undefined) => void): Uint8Array | undefined {
+    if (this.compaction !== undefined) {
+      void this.compaction.then(() => {
+        const cached = this.read(hash, onRead);
+        if (cached !== undefined) onRead(cached);
+      });
+      return undefined;
+    }
     const block = this.volume.blocks.get(hash);
     const bytes = block && this.peek(block);
     if (bytes !== undefined) return bytes;
@@ -183,6 +257,7 @@ export class BlockStore {
   close(): Promise<void> {
     const { journal, fd } = this.volume;
     this.isClosed = true;
+    if (this.compaction !== undefined) return this.compaction.then(() => this.close());
     clearTimeout(this.saveTimer);
     try {
       for (let from = this.savedSlots; journal !== undefined && from < this.slots; from = this.endOfWrite(from))
@@ -193,6 +268,73 @@ export class BlockStore {
     }
     journal?.close();
     return this.file.close();
+  }
+
+  /** Runs an operation once no compaction is in progress, and delays new compactions until the operation ends. */
+  private async withStableSlots<T>(start: () => Promise<T>): Promise<T> {
+    while (this.compaction !== undefined) await this.compaction;
+    const operation = start();
+    this.operations.add(operation);
+    try {
+      return await operation;
+    } finally {
+      this.operations.delete(operation);
+    }
+  }
+
+  /** Moves the blocks in the slots `used`, which are in ascending order, to the start of the file. */
+  private async compact(used: readonly number[]): Promise<void> {
+    const { blocks, journal } = this.volume;
+    await Promise.allSettled([...this.operations, ...Array.from(this.pages.values(), ({ loading }) => loading)]);
+    // Release the end of the file first, because the remaining steps need some space on a full disk.
+    const end = (used.at(-1) ?? -1) + 1;
+    await this.saveSlots(end);
+    await this.truncate(end);
+    const targets = await this.moveBlocks(used);
+    const newSlotOf = (slot: number): number => targets.get(slot) ?? slot;
+    if (journal !== undefined) await this.file.sync();
+    await journal?.replace(blocks, used.length, newSlotOf);
+    if (targets.size === 0) return;
+    blocks.remap(newSlotOf);
+    await this.truncate(used.length);
+  }
+
+  /** Copies the blocks after the first `used.length` slots into the free slots. Returns the new slots by old slot. */
+  private async moveBlocks(used: readonly number[]): Promise<ReadonlyMap<number, number>> {
+    const firstMoved = lowerBound(0, used.length, (index) => (used[index] as number) < used.length);
+    const free: number[] = [];
+    for (let slot = 0, next = 0; slot < used.length; slot++) {
+      if (used[next] === slot) next++;
+      else free.push(slot);
+    }
+    const moved = used.slice(firstMoved);
+    const buffer = Buffer.allocUnsafe(PAGE_BYTES);
+    for (let at = 0, count = 1; at < moved.length; at += count) {
+      const [from, to] = [moved[at] as number, free[at] as number];
+      count = 1;
+      while (count < SLOTS_PER_PAGE && moved[at + count] === from + count && free[at + count] === to + count) count++;
+      if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+      const run = buffer.subarray(0, count * CHUNK_BYTES);
+      await this.file.read(run, from * CHUNK_BYTES);
+      await this.file.write(run, to * CHUNK_BYTES);
+    }
+    return new Map(moved.map((slot, at) => [slot, free[at] as number]));
+  }
+
+  /** Discards the slots from `end` on, and pads the file with zeros to a whole page. Earlier slots must be saved. */
+  private async truncate(end: number): Promise<void> {
+    this.pages.clear();
+    this.slots = this.savedSlots = Math.ceil(end / SLOTS_PER_PAGE) * SLOTS_PER_PAGE;
+    await this.file.truncate(end * CHUNK_BYTES);
+    await this.file.truncate(this.slots * CHUNK_BYTES);
+  }
+
+  private endCompaction(): void {
+    this.compaction = undefined;
+    const postponed = [...this.postponed];
+    this.postponed.clear();
+    for (const [hash, bytes] of postponed) this.put(hash, bytes);
+    if (this.hasCapacity) queueMicrotask(() => this.callbacks.onDrain());
   }
 
   private get firstUnsavedPage(): number {
@@ -261,7 +403,7 @@ export class BlockStore {
       this.pages.delete(number);
       this.pages.set(number, page);
       this.evictPages();
-      if (number + 1 < pageOf(this.slots)) void this.load(number + 1);
+      if (number + 1 < pageOf(this.slots) && this.compaction === undefined) void this.load(number + 1);
     }
     const from = (slot % SLOTS_PER_PAGE) * CHUNK_BYTES;
     return page.bytes.subarray(from, from + bytes);

@@ -1,22 +1,28 @@
 // The file system side of file sharing. The core decides which blocks to fetch and serve. This file stores the blocks,
 // reads shared files from the shared directory, and writes completed downloads to the downloads directory.
+//
+// Blocks are freed when a file is deleted or replaced, when an upload fails, and at startup. A block is kept while a
+// listed file, a download, an upload or a reader uses it.
 
 import { openSync, rmSync } from 'node:fs';
 import { readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { AssemblyRequest, ChunkRange, FileHost } from '../../../core/files/file-host.js';
 import type { FileSharing, SharedFile } from '../../../core/files/files.js';
+import { walkHashTree } from '../../../core/files/walk.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { makePartialFilePath, removeAbandonedFiles } from '../partial-files.js';
 import { BlockStore } from './block-store.js';
+import { FileList, type StoredFiles } from './file-list.js';
 import { OpenFile } from './open-file.js';
 import { sha256 } from './sha256.js';
-import { indexFile, readStoredFile, storeAndIndexStream } from './stored-file.js';
-import { type Extent, openTemporaryVolume, type Volume } from './volume.js';
+import { type BlockWriter, indexFile, readStoredFile, storeAndIndexStream } from './stored-file.js';
+import { openTemporaryVolume, type Volume } from './volume.js';
 
 /** Runs a callback on the node's file-sharing state as one step of the node. */
 type FilesCommand = <T>(act: (files: FileSharing) => T) => T;
@@ -30,6 +36,15 @@ export class FileStore implements FileHost, FileControl {
   private openedStore: BlockStore | undefined;
   /** Output files of the running downloads, by download ID. */
   private readonly writers = new Map<number, DownloadWriter>();
+  readonly restoredFiles: readonly LocalFile[];
+  private readonly list: FileList;
+  /** The hashes of the blocks that each unfinished upload has stored. */
+  private readonly uploads = new Set<readonly string[]>();
+  /** The files that clients are reading. `wasKept` is set if a collection kept the file only for this reader. */
+  private readonly readers = new Set<{ readonly metahash: string; wasKept: boolean }>();
+  /** The most recently requested collection. */
+  private collection = Promise.resolve();
+  private isCollectionQueued = false;
   private isClosed = false;
 
   /**
@@ -39,12 +54,17 @@ export class FileStore implements FileHost, FileControl {
    */
   constructor(
     private readonly directories: Directories,
-    /** The blocks in the data directory, or undefined if the node has no data directory. */
-    volume: Volume | undefined,
+    /** The contents of the data directory, or undefined if the node has no data directory. */
+    stored: StoredFiles | undefined,
     private readonly command: FilesCommand,
     private readonly commandOrDefer: (act: (files: FileSharing) => void) => void,
   ) {
-    if (volume !== undefined) this.openedStore = this.openStore(volume);
+    this.restoredFiles = stored?.files ?? [];
+    this.list = stored?.list ?? new FileList();
+    if (stored === undefined) return;
+    this.openedStore = this.openStore(stored.volume);
+    // Free the blocks that a crash left behind, for example during an upload or a deletion.
+    if (stored.volume.slots > 0) this.collectInBackground();
   }
 
   get hasCapacity(): boolean {
@@ -71,8 +91,9 @@ export class FileStore implements FileHost, FileControl {
   }
 
   assemble({ id, name }: AssemblyRequest): void {
-    (this.writers.get(id) as DownloadWriter).finish(name).then(
-      (size) => this.onAssembled(id, size),
+    const finished = (this.writers.get(id) as DownloadWriter).finish(name);
+    Promise.all([finished, this.store.save(), this.list.save()]).then(
+      ([size]) => this.onAssembled(id, size),
       (error: PeersterError) => this.onAssembled(id, error),
     );
   }
@@ -82,13 +103,27 @@ export class FileStore implements FileHost, FileControl {
     this.writers.delete(id);
   }
 
+  recordFile(name: string, file: LocalFile | undefined): void {
+    const previous = this.list.set(name, file?.metahash);
+    // A failed write is retried and reported when the upload, download or deletion finishes.
+    this.list.save().catch(() => {});
+    if (previous !== undefined && previous !== file?.metahash) this.collectInBackground();
+  }
+
+  async delete(metahash: string, name: string | undefined): Promise<void> {
+    this.command((files) => files.delete(metahash, name));
+    // Free the blocks even if the list cannot be saved, because the disk may be full.
+    const saved = this.list.save();
+    await Promise.all([saved, this.collectGarbage()]);
+  }
+
   async share(path: string): Promise<LocalFile> {
     const file = await resolvePathInDirectory(this.directories.shared, path);
-    return this.addSharedFile(await indexFile(this.store, file, path));
+    return this.upload((writer) => indexFile(writer, file, path));
   }
 
   async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile> {
-    return this.addSharedFile(await storeAndIndexStream(this.store, name, pieces));
+    return this.upload((writer) => storeAndIndexStream(writer, name, pieces));
   }
 
   content(metahash: string): AsyncIterable<Uint8Array> {
@@ -100,13 +135,14 @@ export class FileStore implements FileHost, FileControl {
         'INVALID_STATE',
         `${file.name} is incomplete: ${file.chunkCount - file.storedChunkCount} of ${file.chunkCount} chunks are missing`,
       );
-    return readStoredFile(this.store, metahash);
+    return this.readFile(metahash);
   }
 
   /** Discards unfinished downloads and closes the block store, which releases the lock on the data directory. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const id of this.writers.keys()) this.abandon(id);
+    await this.list.save().catch(() => {}); // The node is closing, so a failed write cannot be reported.
     await this.openedStore?.close();
   }
 
@@ -115,8 +151,71 @@ export class FileStore implements FileHost, FileControl {
     this.notifyFiles((files) => files.onAssembled(id, outcome));
   }
 
-  private addSharedFile(file: SharedFile): LocalFile {
-    return this.command((files) => files.share(file));
+  /** Adds the file that `index` stores to the catalog, and protects its blocks from collection until then. */
+  private async upload(index: (writer: BlockWriter) => Promise<SharedFile>): Promise<LocalFile> {
+    const { store } = this;
+    const hashes: string[] = [];
+    this.uploads.add(hashes);
+    try {
+      const shared = await index({
+        put(hash, bytes) {
+          hashes.push(hash);
+          store.put(hash, bytes);
+        },
+        waitForCapacity: () => store.waitForCapacity(),
+        sync: () => store.sync(),
+      });
+      const file = this.command((files) => files.share(shared));
+      await this.list.save();
+      return file;
+    } catch (error) {
+      if (hashes.length > 0) this.collectInBackground();
+      throw error;
+    } finally {
+      this.uploads.delete(hashes);
+    }
+  }
+
+  /** Streams a file. If the file is deleted in the meantime, its blocks are freed when the stream ends. */
+  private async *readFile(metahash: string): AsyncGenerator<Uint8Array> {
+    const reader = { metahash, wasKept: false };
+    this.readers.add(reader);
+    try {
+      yield* readStoredFile(this.store, metahash);
+    } finally {
+      this.readers.delete(reader);
+      if (reader.wasKept) this.collectInBackground();
+    }
+  }
+
+  /** Starts a collection that no caller waits for. If it fails, the next collection frees the same blocks. */
+  private collectInBackground(): void {
+    this.collectGarbage().catch(() => {});
+  }
+
+  /** Frees the unused blocks. Requests that arrive during a collection share the next collection. */
+  private collectGarbage(): Promise<void> {
+    if (this.isCollectionQueued) return this.collection;
+    this.isCollectionQueued = true;
+    // Save the list first, so that a crash does not bring back a deleted file without its chunks.
+    const previous = Promise.allSettled([this.collection, this.list.save()]);
+    return (this.collection = previous.then(() => {
+      this.isCollectionQueued = false;
+      return this.openedStore?.collectGarbage(() => this.markUsedBlocks());
+    }));
+  }
+
+  private async markUsedBlocks(): Promise<void> {
+    const { store } = this;
+    const roots = this.command((files) => files.listUsedMetahashes());
+    for (const reader of this.readers) reader.wasKept ||= !roots.has(reader.metahash);
+    for (const { metahash } of this.readers) roots.add(metahash);
+    for (const hashes of this.uploads) for (const hash of hashes) store.lengthOf(hash);
+    for (const root of roots) {
+      const walk = walkHashTree(root, (hash) => store.lengthOf(hash));
+      for (let step = walk.next(); step.done !== true; )
+        step = walk.next(store.lengthOf(step.value) < 0 ? undefined : await store.readBlocks([step.value]));
+    }
   }
 
   private get store(): BlockStore {
@@ -136,8 +235,8 @@ export class FileStore implements FileHost, FileControl {
   }
 }
 
-/** Size of each write to a download's output file. */
-const WRITE_SIZE_BYTES = 524_288;
+/** Number of chunks in each write to a download's output file (512 KiB). */
+const CHUNKS_PER_WRITE = 64;
 
 /**
  * Writes the output file of a download. Chunks are written to a temporary file next to the downloads directory as they
@@ -197,20 +296,12 @@ export class DownloadWriter {
   }
 
   private async copy(at: number, keys: readonly string[]): Promise<void> {
-    let position = at;
-    for (const extent of this.store.findExtents(keys) ?? throwMissing()) {
-      await this.copyExtent(extent, position);
-      position += extent.bytes;
-    }
-  }
-
-  private async copyExtent({ slot, bytes }: Extent, at: number): Promise<void> {
-    this.buffer ??= Buffer.allocUnsafe(WRITE_SIZE_BYTES);
-    for (let done = 0; done < bytes; done += WRITE_SIZE_BYTES) {
-      const piece = this.buffer.subarray(0, bytes - done);
-      await this.store.copy(slot, done, piece);
+    this.buffer ??= Buffer.allocUnsafe(CHUNKS_PER_WRITE * CHUNK_BYTES);
+    for (let first = 0, position = at; first < keys.length; first += CHUNKS_PER_WRITE) {
+      const piece = await this.store.readBlocks(keys.slice(first, first + CHUNKS_PER_WRITE), this.buffer);
       if (this.isDiscarded) throw new Error('the download was aborted');
-      await this.open().write(piece, at + done);
+      await this.open().write(piece, position);
+      position += piece.length;
       this.size += piece.length;
     }
   }
@@ -222,10 +313,6 @@ export class DownloadWriter {
     this.file = new OpenFile(openSync(this.path, 'wx'));
     return this.file;
   }
-}
-
-function throwMissing(): never {
-  throw new Error('a chunk is missing from the chunk store');
 }
 
 /** Moves a file into a directory, recreating the directory if another program has removed it. */

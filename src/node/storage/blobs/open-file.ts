@@ -1,6 +1,8 @@
-// Low-level file access for the block store: a file descriptor wrapper and a helper for complete writes.
+// Low-level file access for the block store: a file descriptor wrapper and helpers for complete and durable I/O.
 
-import { close, fdatasync, read, write, writeSync } from 'node:fs';
+import { close, fdatasync, ftruncate, read, readSync, write, writeSync } from 'node:fs';
+import { open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 
 /**
  * Wraps a file descriptor and delays closing it until all pending I/O has finished. Reads and writes are queued in a
@@ -29,6 +31,11 @@ export class OpenFile {
       for (let from = 0; from < bytes.length; )
         from += await call((done) => write(this.fd, bytes, from, bytes.length - from, at + from, done));
     });
+  }
+
+  /** Sets the size of the file, in bytes. */
+  truncate(size: number): Promise<void> {
+    return this.track(async () => void (await call((done) => ftruncate(this.fd, size, done))));
   }
 
   /** Flushes completed writes to disk with fdatasync, so that they survive a power failure. */
@@ -63,4 +70,42 @@ function call(start: (done: (error: Error | null, count?: number) => void) => vo
 /** Synchronously writes all of `bytes` at offset `at`. File system errors propagate to the caller. */
 export function writeFullySync(fd: number, bytes: Buffer, at: number): void {
   for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done, bytes.length - done, at + done);
+}
+
+/** Synchronously reads `length` bytes at offset `at`. Throws if the file is too short. */
+export function readFullySync(fd: number, length: number, at: number): Buffer {
+  const bytes = Buffer.allocUnsafe(length);
+  if (readSync(fd, bytes, 0, length, at) < length) throw new Error('unexpected end of file');
+  return bytes;
+}
+
+/** Suffix of a file or directory that is still being written. */
+export const TEMPORARY_SUFFIX = '.new';
+
+/** Replaces the contents of a file, so that either the old or the new contents survive a power failure. */
+export async function replaceDurably(path: string, bytes: Uint8Array): Promise<void> {
+  const temporary = path + TEMPORARY_SUFFIX;
+  const handle = await open(temporary, 'w', 0o600);
+  try {
+    await handle.writeFile(bytes);
+    await handle.sync();
+  } catch (error) {
+    await rm(temporary, { force: true });
+    throw error;
+  } finally {
+    await handle.close();
+  }
+  await rename(temporary, path);
+  await syncDirectory(dirname(path));
+}
+
+/** Syncs the entries of a directory. Does nothing on Windows, which neither supports nor requires this. */
+export async function syncDirectory(directory: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const handle = await open(directory);
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
 }

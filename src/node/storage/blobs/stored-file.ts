@@ -26,12 +26,8 @@ async function* readExtents(store: BlockStore, metahash: string): AsyncGenerator
     const problem = hashTree.addBlock(new Uint8Array(await readBlock(store, wanted.key)));
     if (problem !== undefined) throw new PeersterError('CORRUPT_FILE', problem);
     for (const part of hashTree.parts.splice(0))
-      for (const { slot, bytes } of store.findExtents(part.keys) ?? throwMissing())
-        for (let done = 0; done < bytes; done += PIECE_BYTES) {
-          const piece = Buffer.allocUnsafe(Math.min(PIECE_BYTES, bytes - done));
-          await store.copy(slot, done, piece);
-          yield piece;
-        }
+      for (let at = 0; at < part.count; at += PIECE_BYTES / CHUNK_BYTES)
+        yield await store.readBlocks(part.keys.slice(at, at + PIECE_BYTES / CHUNK_BYTES));
   }
 }
 
@@ -76,6 +72,9 @@ export function fileVersion(path: string): string {
   return `${mtimeMs} ${size} ${ino}`;
 }
 
+/** The part of a block store that sharing a file requires. */
+export type BlockWriter = Pick<BlockStore, 'put' | 'waitForCapacity' | 'sync'>;
+
 /** Size of each read from a file that is being shared. */
 const READ_BYTES = 128 * CHUNK_BYTES;
 
@@ -87,7 +86,7 @@ const READ_BYTES = 128 * CHUNK_BYTES;
  * @throws UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED, DISK_FAILED, or INVALID_FILE if the file is empty, too large or
  *   not a regular file.
  */
-export async function indexFile(store: BlockStore, file: string, path: string): Promise<SharedFile> {
+export async function indexFile(store: BlockWriter, file: string, path: string): Promise<SharedFile> {
   const handle = await openFile(file, path);
   try {
     const before = await handle.stat();
@@ -112,7 +111,7 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
  * @throws INVALID_FILE or DISK_FAILED.
  */
 export async function storeAndIndexStream(
-  store: BlockStore,
+  store: BlockWriter,
   name: string,
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<SharedFile> {

@@ -11,7 +11,7 @@ import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { openAndLockFile } from '../open-locked.js';
-import { OpenFile, writeFullySync } from './open-file.js';
+import { OpenFile, replaceDurably, writeFullySync } from './open-file.js';
 import { sha256 } from './sha256.js';
 
 /** The open file and the index that back a block store. */
@@ -71,7 +71,25 @@ class BlockIndex {
     const at = this.find(this.probe);
     if (this.entries[at + HASH_WORDS] === 0) this.count++;
     this.entries.set(this.probe, at);
-    if (this.count * ENTRY_WORDS > 0.75 * this.entries.length) this.grow();
+    if (this.count * ENTRY_WORDS > 0.75 * this.entries.length) this.rehash(2 * this.entries.length);
+  }
+
+  /** Visits all blocks in no particular order. `hash` is valid only during the call. */
+  forEach(visit: (hash: Uint8Array, block: Extent) => void): void {
+    const { entries } = this;
+    for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
+      const [end, bytes] = [entries[at + HASH_WORDS] as number, entries[at + HASH_WORDS + 1] as number];
+      if (end !== 0) visit(new Uint8Array(entries.buffer, 4 * at, HASH_BYTES), { slot: end - 1, bytes });
+    }
+  }
+
+  /** Assigns each block the slot that `newSlotOf` returns for its current slot. A result of -1 removes the block. */
+  remap(newSlotOf: (slot: number) => number): void {
+    const { entries } = this;
+    this.count = 0;
+    for (let at = HASH_WORDS; at < entries.length; at += ENTRY_WORDS)
+      if (entries[at] !== 0 && (entries[at] = newSlotOf((entries[at] as number) - 1) + 1) !== 0) this.count++;
+    this.rehash(entries.length);
   }
 
   /**
@@ -84,9 +102,9 @@ class BlockIndex {
     return at;
   }
 
-  private grow(): void {
+  private rehash(length: number): void {
     const { entries } = this;
-    this.entries = new Uint32Array(2 * entries.length);
+    this.entries = new Uint32Array(length);
     for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
       const entry = entries.subarray(at, at + ENTRY_WORDS);
       if (entry[HASH_WORDS] !== 0) this.entries.set(entry, this.find(entry));
@@ -143,8 +161,8 @@ const RECORD_BYTES = 4 + 2 + HASH_BYTES;
  * trusted only if the block matches the recorded hash.
  */
 class Journal {
-  private readonly fd: number;
-  private readonly file: OpenFile;
+  private fd: number;
+  private file: OpenFile;
   private unsaved: Buffer[] = [];
   /**
    * Total size of the complete records in the file. A torn record from a crash or a full disk may follow, and the next
@@ -153,7 +171,7 @@ class Journal {
   private savedBytes: number;
 
   /** Opens or creates the journal file. File system errors propagate to the caller. */
-  constructor(path: string) {
+  constructor(private readonly path: string) {
     this.fd = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     this.file = new OpenFile(this.fd);
     const { size } = fstatSync(this.fd);
@@ -178,6 +196,21 @@ class Journal {
     writeFullySync(this.fd, records, this.savedBytes);
     this.savedBytes += records.length;
     this.unsaved = [];
+  }
+
+  /** Atomically replaces all records with those of `blocks`, whose slots must be mapped onto 0 to `count - 1`. */
+  async replace(blocks: BlockIndex, count: number, newSlotOf: (slot: number) => number): Promise<void> {
+    const records = Buffer.alloc(count * RECORD_BYTES);
+    blocks.forEach((hash, { slot, bytes }) => {
+      const at = newSlotOf(slot) * RECORD_BYTES;
+      records.writeUInt32BE(newSlotOf(slot), at);
+      records.writeUInt16BE(bytes, at + 4);
+      records.set(hash, at + 6);
+    });
+    await replaceDurably(this.path, records);
+    const fd = openSync(this.path, constants.O_RDWR);
+    this.close();
+    [this.fd, this.file, this.savedBytes, this.unsaved] = [fd, new OpenFile(fd), records.length, []];
   }
 
   /** Syncs the written records to disk, so that they survive a power failure. */

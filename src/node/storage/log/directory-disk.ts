@@ -16,10 +16,10 @@ import {
   renameSync,
   rmSync,
 } from 'node:fs';
-import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readProcFile } from '../../proc-file.js';
-import { OpenFile } from '../blobs/open-file.js';
+import { OpenFile, syncDirectory } from '../blobs/open-file.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import type { DiskCallback, LogDisk, LogFile, LogProgress } from './log-disk.js';
 
@@ -243,16 +243,5 @@ function syncDirectorySync(directory: string): void {
     fsyncSync(fd);
   } finally {
     closeSync(fd);
-  }
-}
-
-/** Syncs the entries of a directory. Does nothing on Windows, which neither supports nor requires this. */
-export async function syncDirectory(directory: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const handle = await open(directory);
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
   }
 }

@@ -176,6 +176,13 @@ class EmulatedFileControl implements FileControl {
     return this.act(({ files }) => files.share((this.disk() as MemoryDisk).index(base, concatenate(all))));
   }
 
+  async delete(metahash: string, name: string | undefined): Promise<void> {
+    this.act(({ files }) => {
+      files.delete(metahash, name);
+      this.disk()?.collectGarbage(files);
+    });
+  }
+
   content(metahash: string): AsyncIterable<Uint8Array> {
     const file = this.act(({ files }) => files.find(metahash));
     if (file === undefined)

@@ -223,6 +223,9 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.invariants?.allowHops(settings.hopLimit);
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
+    // Files survive a restart only on a node with a disk, and must then be served before their first local use.
+    if (storage === undefined) node.fileDisk = undefined;
+    else if (node.fileDisk !== undefined) void node.core.files;
     while (node.program?.advanceTo(this.now).start() === false) yield { unit: 'nodes', count: index };
     this.flush(node);
     this.logDisks?.attach(index);
@@ -250,6 +253,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const disk = new MemoryDisk((completion) => {
       if (node.fileDisk === disk) this.schedule(index, 0, ({ files }) => completion(files));
     });
+    if (node.fileDisk !== undefined) disk.restore(node.fileDisk);
     node.fileDisk = disk;
     return disk;
   };

@@ -2,9 +2,11 @@
 // log-disks.ts.
 
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
+import type { LocalFile } from '../../../core/files/catalog.js';
 import type { AssemblyRequest, FileHost } from '../../../core/files/file-host.js';
 import type { FileSharing, SharedFile } from '../../../core/files/files.js';
 import { HashTree, HashTreeBuilder } from '../../../core/files/hash-tree.js';
+import { walkHashTree } from '../../../core/files/walk.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -29,7 +31,8 @@ export class MemoryDisk implements FileHost {
   readonly hasCapacity = true;
   /** Contents of the downloaded files, by file name. */
   readonly results = new Map<string, Uint8Array>();
-  private readonly blocks = new Map<string, StoredBlock>();
+  private blocks = new Map<string, StoredBlock>();
+  private files = new Map<string, LocalFile>();
   /** Index of the most recently read group of blocks. */
   private lastRead = -1;
 
@@ -37,6 +40,35 @@ export class MemoryDisk implements FileHost {
     private readonly defer: Defer,
     readonly sha256: (bytes: Uint8Array) => Uint8Array = defaultSha256,
   ) {}
+
+  get restoredFiles(): readonly LocalFile[] {
+    return [...this.files.values()];
+  }
+
+  /** Takes over the files and blocks that the node stored before it restarted. */
+  restore(previous: MemoryDisk): void {
+    this.blocks = previous.blocks;
+    this.files = previous.files;
+  }
+
+  recordFile(name: string, file: LocalFile | undefined): void {
+    const previous = this.files.get(name);
+    if (file === undefined) this.files.delete(name);
+    else this.files.set(name, file);
+    if (previous !== undefined && previous.metahash !== file?.metahash)
+      this.defer((files) => this.collectGarbage(files));
+  }
+
+  /** Frees the blocks that no file or download uses. */
+  collectGarbage(files: FileSharing): void {
+    const used = new Set<string>();
+    for (const root of files.listUsedMetahashes()) {
+      const walk = walkHashTree(root, (hash) => used.add(hash));
+      for (let step = walk.next(); step.done !== true; step = walk.next(this.blocks.get(step.value)?.bytes))
+        used.add(step.value);
+    }
+    for (const hash of this.blocks.keys()) if (!used.has(hash)) this.blocks.delete(hash);
+  }
 
   lengthOf(hash: string): number {
     return this.blocks.get(hash)?.bytes.length ?? -1;

@@ -109,7 +109,6 @@ export class EmulatedNodeSlot {
     this.reportedPosition = 0;
     this.deferred = undefined;
     this.counters &&= new PacketCounters();
-    this.fileDisk = undefined;
   }
 }
 

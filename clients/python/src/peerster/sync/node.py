@@ -506,6 +506,20 @@ class Node:
         """
         self._call(self._rpc.CancelDownload, pb.CancelDownloadRequest(metahash=metahash))
 
+    def delete_file(self, metahash: str, *, name: str = "") -> None:
+        """Deletes a file from the node, cancels its download, and frees the chunks that no other file uses.
+
+        Copies in the node's shared and downloads directories are kept.
+
+        Args:
+            metahash: Identifier of the file.
+            name: Name to delete if the node has the same content under several names. By default, all are deleted.
+
+        Raises:
+            PeersterError: The node has no such file.
+        """
+        self._call(self._rpc.DeleteFile, pb.DeleteFileRequest(metahash=metahash, name=name))
+
     def kill(self) -> None:
         """Stops the node abruptly, like a crash. A started process receives SIGKILL. Has no effect if the node is down.
 

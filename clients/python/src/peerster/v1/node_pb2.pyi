@@ -2032,6 +2032,42 @@ class CancelDownloadResponse(google.protobuf.message.Message):
 global___CancelDownloadResponse = CancelDownloadResponse
 
 @typing.final
+class DeleteFileRequest(google.protobuf.message.Message):
+    """Request message for NodeService.DeleteFile."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    METAHASH_FIELD_NUMBER: builtins.int
+    NAME_FIELD_NUMBER: builtins.int
+    metahash: builtins.str
+    """Required. The metahash of the file to delete, as 64 hexadecimal digits."""
+    name: builtins.str
+    """Optional. The name of the file to delete, if the node has the same content under several names. If empty, all files
+    with this metahash are deleted.
+    """
+    def __init__(
+        self,
+        *,
+        metahash: builtins.str = ...,
+        name: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "name", b"name"]) -> None: ...
+
+global___DeleteFileRequest = DeleteFileRequest
+
+@typing.final
+class DeleteFileResponse(google.protobuf.message.Message):
+    """Response message for NodeService.DeleteFile."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___DeleteFileResponse = DeleteFileResponse
+
+@typing.final
 class GetVersionVectorRequest(google.protobuf.message.Message):
     """Request message for NodeService.GetVersionVector."""
 

@@ -121,6 +121,11 @@ class NodeServiceStub(object):
                 request_serializer=peerster_dot_v1_dot_node__pb2.CancelDownloadRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.CancelDownloadResponse.FromString,
                 _registered_method=True)
+        self.DeleteFile = channel.unary_unary(
+                '/peerster.v1.NodeService/DeleteFile',
+                request_serializer=peerster_dot_v1_dot_node__pb2.DeleteFileRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.DeleteFileResponse.FromString,
+                _registered_method=True)
         self.GetVersionVector = channel.unary_unary(
                 '/peerster.v1.NodeService/GetVersionVector',
                 request_serializer=peerster_dot_v1_dot_node__pb2.GetVersionVectorRequest.SerializeToString,
@@ -347,7 +352,8 @@ class NodeServiceServicer(object):
         """Makes a file available for other nodes to search for and download.
 
         Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-        the content into its chunk store, so later changes to the original file have no effect.
+        the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+        with the same name. A node with a data directory keeps its files across restarts.
 
         Errors:
 
@@ -411,6 +417,21 @@ class NodeServiceServicer(object):
         Errors:
 
         - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteFile(self, request, context):
+        """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+
+        The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+        downloads directories and on other nodes are not affected.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+        - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -551,6 +572,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.CancelDownload,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.CancelDownloadRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.CancelDownloadResponse.SerializeToString,
+            ),
+            'DeleteFile': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteFile,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.DeleteFileRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.DeleteFileResponse.SerializeToString,
             ),
             'GetVersionVector': grpc.unary_unary_rpc_method_handler(
                     servicer.GetVersionVector,
@@ -1034,6 +1060,33 @@ class NodeService(object):
             '/peerster.v1.NodeService/CancelDownload',
             peerster_dot_v1_dot_node__pb2.CancelDownloadRequest.SerializeToString,
             peerster_dot_v1_dot_node__pb2.CancelDownloadResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteFile(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/DeleteFile',
+            peerster_dot_v1_dot_node__pb2.DeleteFileRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.DeleteFileResponse.FromString,
             options,
             channel_credentials,
             insecure,

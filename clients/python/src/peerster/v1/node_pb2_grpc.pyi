@@ -253,7 +253,8 @@ class NodeServiceStub:
     """Makes a file available for other nodes to search for and download.
 
     Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-    the content into its chunk store, so later changes to the original file have no effect.
+    the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+    with the same name. A node with a data directory keeps its files across restarts.
 
     Errors:
 
@@ -316,6 +317,21 @@ class NodeServiceStub:
     Errors:
 
     - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+    """
+
+    DeleteFile: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.DeleteFileRequest,
+        peerster.v1.node_pb2.DeleteFileResponse,
+    ]
+    """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+
+    The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+    downloads directories and on other nodes are not affected.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+    - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
     """
 
     GetVersionVector: grpc.UnaryUnaryMultiCallable[
@@ -570,7 +586,8 @@ class NodeServiceAsyncStub:
     """Makes a file available for other nodes to search for and download.
 
     Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-    the content into its chunk store, so later changes to the original file have no effect.
+    the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+    with the same name. A node with a data directory keeps its files across restarts.
 
     Errors:
 
@@ -633,6 +650,21 @@ class NodeServiceAsyncStub:
     Errors:
 
     - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+    """
+
+    DeleteFile: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.DeleteFileRequest,
+        peerster.v1.node_pb2.DeleteFileResponse,
+    ]
+    """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+
+    The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+    downloads directories and on other nodes are not affected.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+    - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
     """
 
     GetVersionVector: grpc.aio.UnaryUnaryMultiCallable[
@@ -913,7 +945,8 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Makes a file available for other nodes to search for and download.
 
         Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
-        the content into its chunk store, so later changes to the original file have no effect.
+        the content into its chunk store, so later changes to the original file have no effect. The file replaces any file
+        with the same name. A node with a data directory keeps its files across restarts.
 
         Errors:
 
@@ -984,6 +1017,23 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Errors:
 
         - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+        """
+
+    @abc.abstractmethod
+    def DeleteFile(
+        self,
+        request: peerster.v1.node_pb2.DeleteFileRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.DeleteFileResponse, collections.abc.Awaitable[peerster.v1.node_pb2.DeleteFileResponse]]:
+        """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
+
+        The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
+        downloads directories and on other nodes are not affected.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+        - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
         """
 
     @abc.abstractmethod

@@ -1,0 +1,192 @@
+// The persistent list of a node's files, and its recovery at startup.
+//
+// The `files` subdirectory of the data directory contains one small JSON file per name. Each entry is replaced
+// atomically, and stores only the name, the metahash and the position in the list. The size of a file and the chunks
+// that are present are derived from the block store at startup, so an entry never claims a chunk that a crash has lost.
+//
+// Earlier versions stored blocks without a list. Their files are recovered from the blocks under generated names.
+
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CHUNK_BYTES, readHashBlock } from '../../../core/files/blocks.js';
+import { LocalFile } from '../../../core/files/catalog.js';
+import { type BlockSource, walkStoredFile } from '../../../core/files/walk.js';
+import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
+import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
+import { readFullySync, replaceDurably, syncDirectory, TEMPORARY_SUFFIX } from './open-file.js';
+import { sha256 } from './sha256.js';
+import type { Volume } from './volume.js';
+
+interface Entry {
+  readonly name: string;
+  readonly metahash: string;
+  /** Sort key that preserves the order in which the files were added. */
+  readonly order: number;
+}
+
+/** The blocks and the files of a data directory. */
+export interface StoredFiles {
+  readonly volume: Volume;
+  readonly list: FileList;
+  readonly files: readonly LocalFile[];
+}
+
+/** Maps file names to metahashes. Changes apply in memory immediately, and `save` writes them to disk. */
+export class FileList {
+  private readonly entries: Map<string, Entry>;
+  /** The names whose entries on disk are out of date. */
+  private readonly changed = new Set<string>();
+  private lastOrder: number;
+  private saving = Promise.resolve();
+
+  /**
+   * @param directory Directory that stores the entries, or undefined to keep the list only in memory.
+   * @param entries The stored entries, in order.
+   */
+  constructor(
+    private readonly directory?: string,
+    entries: readonly Entry[] = [],
+  ) {
+    this.entries = new Map(entries.map((entry) => [entry.name, entry]));
+    this.lastOrder = entries.at(-1)?.order ?? 0;
+  }
+
+  /** Sets the metahash of a name, or removes the name if `metahash` is undefined. Returns the previous metahash. */
+  set(name: string, metahash: string | undefined): string | undefined {
+    const previous = this.entries.get(name);
+    if (metahash === undefined) this.entries.delete(name);
+    else this.entries.set(name, { name, metahash, order: previous?.order ?? ++this.lastOrder });
+    if (this.directory !== undefined && metahash !== previous?.metahash) this.changed.add(name);
+    return previous?.metahash;
+  }
+
+  /** Resolves when all changes so far are synced. Rejects with DISK_FAILED, and the next call retries the write. */
+  save(): Promise<void> {
+    const write = (): Promise<void> => this.writeChanges();
+    return (this.saving = this.saving.then(write, write));
+  }
+
+  private async writeChanges(): Promise<void> {
+    const directory = this.directory as string;
+    // Write removals first, because they succeed on a full disk.
+    const names = [...this.changed].sort((a, b) => Number(this.entries.has(a)) - Number(this.entries.has(b)));
+    for (const name of names) {
+      const [entry, path] = [this.entries.get(name), join(directory, `${toHex(sha256(Buffer.from(name)))}.json`)];
+      try {
+        if (entry === undefined) await rm(path, { force: true }).then(() => syncDirectory(directory));
+        else await replaceDurably(path, Buffer.from(JSON.stringify(entry)));
+      } catch (error) {
+        const advice = isDiskFullError(error) ? '; free up disk space' : '';
+        throw new PeersterError('DISK_FAILED', `cannot update the list of files: ${(error as Error).message}${advice}`);
+      }
+      if (this.entries.get(name) === entry) this.changed.delete(name);
+    }
+  }
+}
+
+/**
+ * Reads the list of files in a data directory, and checks which of their chunks the volume contains.
+ *
+ * @param onRecovered Called with the number of files that were recovered from a directory without a list, if any.
+ * @throws DISK_FAILED
+ */
+export async function openStoredFiles(
+  dataDirectory: string,
+  volume: Volume,
+  onRecovered: (count: number) => void,
+): Promise<StoredFiles> {
+  const directory = join(dataDirectory, 'files');
+  try {
+    if (!existsSync(directory)) await createList(dataDirectory, directory, volume, onRecovered);
+    const entries = readdirSync(directory)
+      .filter((name) => name.endsWith('.json'))
+      .map((name) => readEntry(join(directory, name)))
+      .sort((a, b) => a.order - b.order);
+    return { volume, list: new FileList(directory, entries), files: entries.map((entry) => inspect(entry, volume)) };
+  } catch (error) {
+    throw new PeersterError(
+      'DISK_FAILED',
+      `cannot read the list of files in ${directory}: ${(error as Error).message}`,
+    );
+  }
+}
+
+function readEntry(path: string): Entry {
+  const text = readFileSync(path, 'utf8');
+  try {
+    const { name, metahash, order } = JSON.parse(text) as Entry;
+    if (typeof name === 'string' && /^[0-9a-f]{64}$/.test(metahash) && Number.isInteger(order))
+      return { name, metahash, order };
+  } catch {
+    // Reported below.
+  }
+  throw new Error(
+    `${path} is damaged; delete this entry to drop the file, or delete the directory to recover all files under generated names`,
+  );
+}
+
+/** Returns a file with the chunks that the volume contains. */
+function inspect({ name, metahash }: Entry, volume: Volume): LocalFile {
+  const chunks: number[] = [];
+  let bytes = 0;
+  const root = walkStoredFile(metahash, sourceOf(volume), (chunk, length) => {
+    chunks.push(chunk);
+    bytes += length;
+  });
+  // If the root block was lost, the file has an unknown number of chunks, and a download can still resume it.
+  const chunkCount = root?.size === undefined ? (root?.count ?? 1) : Math.ceil(root.size / CHUNK_BYTES);
+  if (chunks.length === chunkCount) return LocalFile.complete(name, metahash, chunkCount, bytes);
+  const file = LocalFile.partial(name, metahash, chunkCount, root?.size);
+  for (const chunk of chunks) file.addChunk(chunk);
+  return file;
+}
+
+function sourceOf({ blocks, fd }: Volume): BlockSource {
+  return {
+    lengthOf: (hash) => blocks.get(hash)?.bytes ?? -1,
+    blockOf(hash) {
+      const block = blocks.get(hash);
+      return block && readFullySync(fd, block.bytes, block.slot * CHUNK_BYTES);
+    },
+  };
+}
+
+/** Creates the list with an entry for each file in the volume. The list appears only once it is complete. */
+async function createList(
+  dataDirectory: string,
+  directory: string,
+  volume: Volume,
+  onRecovered: (count: number) => void,
+): Promise<void> {
+  const temporary = directory + TEMPORARY_SUFFIX;
+  rmSync(temporary, { recursive: true, force: true });
+  mkdirSync(temporary);
+  const list = new FileList(temporary);
+  const roots = findRoots(volume);
+  for (const metahash of roots) list.set(`recovered-${metahash.slice(0, 16)}`, metahash);
+  await list.save();
+  renameSync(temporary, directory);
+  await syncDirectory(dataDirectory);
+  if (roots.length > 0) onRecovered(roots.length);
+}
+
+/**
+ * Returns the metahashes of the files in a volume. Blocks have no type, so a block counts as a metafile or tree block
+ * if it is well-formed and lists at least one stored block. The roots are those that no tree block lists.
+ */
+function findRoots(volume: Volume): string[] {
+  const source = sourceOf(volume);
+  const [candidates, children] = [[] as string[], new Set<string>()];
+  volume.blocks.forEach((hash, { bytes }) => {
+    if (bytes % (HASH_BYTES / 2) !== 0) return;
+    const key = toHex(hash);
+    const block = readHashBlock(source.blockOf(key) as Uint8Array, undefined);
+    if (typeof block === 'string') return;
+    const keys = Array.from({ length: block.count }, (_, index) => toHex(block.hash(index)));
+    if (!keys.some((child) => source.lengthOf(child) >= 0)) return;
+    candidates.push(key);
+    if (block.level > 0) for (const child of keys) children.add(child);
+  });
+  return candidates.filter((key) => !children.has(key));
+}

@@ -1,0 +1,139 @@
+// Tests that files persist in a data directory, and that deleting them frees exactly the unused chunks.
+
+import { randomBytes } from 'node:crypto';
+import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
+import { close, startUdpNode } from '../../../api/embedded-node/test-nodes.js';
+import { callError, startTestServer } from '../../../api/test-server.js';
+import { captureAsyncError } from '../../../support/capture-error.js';
+import { directoryForEachTest } from '../../../support/test-directory.js';
+
+const MiB = 1_048_576;
+
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
+
+const start = (data = 'data'): Promise<UdpNode> =>
+  startUdpNode('Ann', { directories: { data: join(directory, data) } });
+const chunksSize = (data = 'data'): number => statSync(join(directory, data, 'chunks')).size;
+const list = (node: UdpNode) => node.query(({ files }) => [...files.localFiles]);
+
+async function share(
+  node: UdpNode,
+  name: string,
+  ...pieces: readonly (Uint8Array | (() => Promise<unknown>))[]
+): Promise<string> {
+  async function* stream(): AsyncGenerator<Uint8Array> {
+    for (const piece of pieces) {
+      if (typeof piece === 'function') await piece();
+      else yield piece;
+    }
+  }
+  return (await node.files.shareBytes(name, stream())).metahash;
+}
+
+async function hasContent(node: UdpNode, metahash: string, expected: Buffer): Promise<boolean> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of node.files.content(metahash)) pieces.push(piece);
+  return Buffer.concat(pieces).equals(expected);
+}
+
+test('a node lists and reads its files in order after it was killed', async () => {
+  const [large, small] = [randomBytes(3 * MiB + 5), randomBytes(100)];
+  const node = await start();
+  const hashes = [await share(node, 'z', large), await share(node, 'a', small)] as const;
+  cpSync(join(directory, 'data'), join(directory, 'killed'), { recursive: true });
+  const next = await start('killed');
+  expect(list(next)).toEqual(list(node));
+  expect(await hasContent(next, hashes[0], large)).toBe(true);
+  expect(await hasContent(next, hashes[1], small)).toBe(true);
+});
+
+test('DeleteFile frees only the chunks that no other file uses, and the deletion survives a restart', async () => {
+  const common = randomBytes(MiB);
+  const kept = Buffer.concat([common, randomBytes(MiB + 7)]);
+  const node = await start();
+  const { client } = await startTestServer(node);
+  const metahash = await share(node, 'deleted', randomBytes(3 * MiB), common);
+  const keptHash = await share(node, 'kept', kept);
+  await share(node, 'copy', kept);
+  await client.deleteFile({ metahash });
+  await client.deleteFile({ metahash: keptHash.toUpperCase(), name: 'copy' });
+  expect(chunksSize()).toBe(2.5 * MiB);
+  expect(await hasContent(node, keptHash, kept)).toBe(true);
+  expect((await callError(client.deleteFile({ metahash }))).reason).toBe('UNKNOWN_FILE');
+  expect((await callError(client.deleteFile({ metahash: 'kept' }))).reason).toBe('INVALID_REQUEST');
+  const added = await share(node, 'added', common);
+  await close(node);
+  const next = await start();
+  expect(list(next).map(({ name }) => name)).toEqual(['kept', 'added']);
+  expect(await hasContent(next, keptHash, kept)).toBe(true);
+  await Promise.all([next.files.delete(keptHash, undefined), next.files.delete(added, undefined)]);
+  expect(chunksSize()).toBe(0);
+});
+
+test('deleting a file does not disturb an upload or a reader of the same chunks', async () => {
+  const [bytes, rest] = [randomBytes(2 * MiB), randomBytes(MiB)];
+  const node = await start();
+  const read = await share(node, 'read', rest);
+  const reader = node.files.content(read)[Symbol.asyncIterator]();
+  const pieces = [(await reader.next()).value];
+  await node.files.delete(read, undefined);
+  const old = await share(node, 'old', bytes);
+  let deletion: Promise<void> | undefined;
+  const more = randomBytes(4 * MiB);
+  const metahash = await share(
+    node,
+    'new',
+    bytes,
+    async () => void (deletion = node.files.delete(old, undefined)),
+    more,
+  );
+  await deletion;
+  for (let step = await reader.next(); step.done !== true; step = await reader.next()) pieces.push(step.value);
+  expect(Buffer.concat(pieces).equals(rest)).toBe(true);
+  await expect.poll(() => chunksSize()).toBe(6.5 * MiB);
+  expect(await hasContent(node, metahash, Buffer.concat([bytes, more]))).toBe(true);
+});
+
+test('replacing a file and aborting an upload free their chunks', async () => {
+  const node = await start();
+  await share(node, 'file', randomBytes(2 * MiB));
+  await share(node, 'file', randomBytes(100));
+  await expect(share(node, 'aborted', randomBytes(2 * MiB), () => Promise.reject(new Error('gone')))).rejects.toThrow(
+    'gone',
+  );
+  await expect.poll(() => chunksSize()).toBe(0.5 * MiB);
+});
+
+test('a node recovers the files of a data directory that has no list of files', async () => {
+  const contents = [randomBytes(5 * MiB), randomBytes(20_000)];
+  const node = await start();
+  const hashes = [];
+  for (const [index, bytes] of contents.entries()) hashes.push(await share(node, `file ${index}`, bytes));
+  await close(node);
+  rmSync(join(directory, 'data/files'), { recursive: true });
+  const next = await start();
+  expect(
+    list(next)
+      .map(({ name }) => name)
+      .sort(),
+  ).toEqual(hashes.map((hash) => `recovered-${hash.slice(0, 16)}`).sort());
+  for (const [index, hash] of hashes.entries())
+    expect(await hasContent(next, hash, contents[index] as Buffer)).toBe(true);
+});
+
+test('a node lists a file as incomplete if its blocks are lost, and refuses a damaged list', async () => {
+  const node = await start();
+  await share(node, 'file', randomBytes(100_000));
+  await close(node);
+  truncateSync(join(directory, 'data/chunks'), 50_000);
+  const next = await start();
+  expect(list(next).map(({ name, isComplete }) => [name, isComplete])).toEqual([['file', false]]);
+  await close(next);
+  for (const name of readdirSync(join(directory, 'data/files')))
+    writeFileSync(join(directory, 'data/files', name), '{');
+  expect(await captureAsyncError(start().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
+});
