@@ -133,18 +133,19 @@ describe('expiring origins', () => {
     expect(node.log.at(-1)).toBe(`${ANN} 2 m2`);
   });
 
-  test.each([AGE_MS, 100 * AGE_MS])(
-    'a joiner refuses an old origin, and a peer with originExpiry %i stops offering it',
-    (originExpiry) => {
-      const old = member('Old', b, { originExpiry }).receive(c, message(1, 0), message(2, 0));
-      old.run((core) => core.removePeer(c));
-      const joiner = member('New', a).wait(2 * AGE_MS);
-      connect(old.wait(2 * AGE_MS).clear(), joiner.clear(), 5_000);
-      const { rumors, statuses } = connect(old, joiner, 20_000);
-      expect([rumors, joiner.log]).toEqual([0, []]);
-      expect(statuses).toBeLessThan(45);
-    },
-  );
+  test.each([
+    { originExpiry: AGE_MS, maxLogEntries: 9 },
+    { originExpiry: 100 * AGE_MS, maxLogEntries: 9 },
+    { originExpiry: 100 * AGE_MS, maxLogEntries: 2 },
+  ])('a joiner refuses an old origin, and a peer with %o stops offering it', (settings) => {
+    const old = member('Old', b, settings).receive(c, message(1, 0), message(2, 0), message(3, 0));
+    old.run((core) => core.removePeer(c));
+    const joiner = member('New', a).wait(2 * AGE_MS);
+    connect(old.wait(2 * AGE_MS).clear(), joiner.clear(), 5_000);
+    const { rumors, statuses } = connect(old, joiner, 20_000);
+    expect([rumors, joiner.log]).toEqual([0, []]);
+    expect(statuses).toBeLessThan(45);
+  });
 
   test('a joiner receives the old messages of an origin that is still active', () => {
     const old = member('Old', b, { bundleWindow: 2 }).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));

@@ -24,6 +24,7 @@ import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
+  DECLINED_ID,
   type HistoryMessage,
   type HistoryRange,
   historyStatus,
@@ -152,16 +153,26 @@ export class History implements Timer {
   private mayOpen({ origin, firstId, nextId, publishedAt }: HistoryRange, from: Peer): boolean {
     const { context, peers, rumors, cluster } = this.parts;
     // In a cluster, no peer can be ahead on this node's current epoch.
-    if (firstId <= this.nextIdOf(origin) || (cluster !== undefined && origin === context.origin)) return false;
+    if (cluster !== undefined && origin === context.origin) return false;
+    if (firstId > 1 && rumors.find(origin) === undefined && rumors.declines(origin, nextId))
+      return this.refuse(origin, from);
+    if (firstId <= this.nextIdOf(origin)) return false;
     const isBelieved = this.isBelieved(from);
     if (!isBelieved && (this.verifier === undefined || peers.isUnvalidated(from))) {
       context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
       return false;
     }
-    const isExpired = publishedAt !== undefined && rumors.expiry?.isOld(publishedAt) === true;
-    if (rumors.find(origin) === undefined && (isExpired || !rumors.wantsOrigin(origin, nextId, from))) return false;
+    const isUnknown = rumors.find(origin) === undefined;
+    if (isUnknown && rumors.expiry?.refuses(origin, nextId, publishedAt) === true) return this.refuse(origin, from);
+    if (isUnknown && !rumors.wantsOrigin(origin, nextId, from)) return false;
     if (this.waits.size < (isBelieved ? LIMITS.historyWaits : LIMITS.historyWaits / 2)) return true;
     context.outbox.onLimit?.('historyWaits');
+    return false;
+  }
+
+  /** Declines a removed or expired origin, so that the peer stops offering it. */
+  private refuse(origin: string, from: Peer): false {
+    this.parts.context.outbox.send(this.parts.vector.withEntry(want(origin, DECLINED_ID)), from);
     return false;
   }
 

@@ -91,7 +91,7 @@ export class Join implements Timer {
   private decline({ identifier, nextId }: Want, from: Peer): boolean {
     const { rumors, settings } = this.parts;
     const wantedId = nextId - Math.floor(settings.joinHistory);
-    if (wantedId <= (rumors.find(identifier)?.nextId ?? 1)) return false;
+    if (wantedId <= rumors.nextIdOf(identifier)) return false;
     const isValid = nextId <= LIMITS.maxRumorId + 1 && isValidOrigin(identifier);
     const origin = isValid ? rumors.getOrAddOrigin(identifier, from) : undefined;
     if (origin !== undefined) this.history.decline(origin, wantedId, from);

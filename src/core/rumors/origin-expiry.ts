@@ -10,7 +10,6 @@
 import { setBounded } from '../collections.js';
 import type { Context } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import type { Rumor } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from './origin.js';
 
@@ -64,13 +63,17 @@ export class OriginExpiry implements Timer {
     return this.context.wallTime - publishedAt > this.maxAgeMs;
   }
 
-  /** Returns whether to refuse a rumor of an unknown origin because of its age, and remembers the outcome. */
-  refuses({ origin, id, cluster }: Rumor): boolean {
-    const refusedEnd = this.refused.get(origin);
-    if (cluster === undefined || refusedEnd === ACTIVE) return false;
-    const isOld = this.isOld(cluster.publishedAt);
-    if (isOld) setBounded(this.refused, origin, Math.max(refusedEnd ?? 0, id + 1), this.capacity);
-    else if (refusedEnd !== undefined) this.refused.set(origin, ACTIVE);
+  /**
+   * Returns whether to refuse an unknown origin because the rumor before `nextId` is too old, and remembers the
+   * outcome. A rumor without a time is a route rumor, whose age does not matter.
+   */
+  refuses(name: string, nextId: number, publishedAt: number | undefined): boolean {
+    const refusedEnd = this.refused.get(name);
+    if (refusedEnd === ACTIVE) return false;
+    const isOld = publishedAt !== undefined && this.isOld(publishedAt);
+    if (isOld) setBounded(this.refused, name, Math.max(refusedEnd ?? 0, nextId), this.capacity);
+    else if (refusedEnd !== undefined && (publishedAt !== undefined || nextId > refusedEnd))
+      this.refused.set(name, ACTIVE);
     return isOld;
   }
 

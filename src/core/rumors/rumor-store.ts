@@ -201,7 +201,7 @@ export class RumorStore {
     if ((tombstones === undefined && expiry === undefined) || this.find(rumor.origin) !== undefined) return undefined;
     const nextId = tombstones?.nextIdOf(rumor.origin);
     if (nextId !== undefined && rumor.id < nextId) return 'duplicate';
-    if (expiry?.refuses(rumor)) return 'expired';
+    if (expiry?.refuses(rumor.origin, rumor.id + 1, rumor.cluster?.publishedAt)) return 'expired';
     return nextId === undefined || this.getOrAddOrigin(rumor.origin, from) !== undefined ? undefined : 'origins-full';
   }
 
