@@ -1,0 +1,94 @@
+// Tests that every way to start a node or a network accepts a cluster name, and that clusters stay apart.
+
+import { afterEach, describe, expect, test } from 'vitest';
+import { startNetwork } from '../../clients/typescript/src/testing/start.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
+import { startNode } from '../api/embedded-node/test-nodes.js';
+import { openNetwork } from '../support/open-network.js';
+import { runCommand } from '../support/run-command.js';
+import { runScenarioOnce } from '../support/scenarios.js';
+import { newDirectory } from '../support/test-directory.js';
+import { TestProcesses } from './test-processes.js';
+
+const programs = new TestProcesses();
+afterEach(() => programs.killAll());
+
+describe('a node with a cluster name', () => {
+  test('a node gossips only within its cluster, and both sides of a mismatch log it', async () => {
+    const warnings: string[] = [];
+    const onDiagnostic = (_level: string, message: string): void => void warnings.push(message);
+    const plain = await startNode('plain', { onDiagnostic });
+    const red = await startNode('red1', { cluster: 'red', peers: [plain], onDiagnostic });
+    await plain.addPeer(red);
+    const { info } = await programs.localNode('-name=red2', '-cluster=red', `-peers=${red.gossipAddress}`);
+    await red.send('for red only');
+    const status = async () => (await runCommand('status', '--address', info.uiAddress)).lines.join('\n');
+    await expect.poll(status).toMatch(/^Cluster: +red$.*^Messages: +1\nReplication: +no stalls$/ms);
+    await expect.poll(() => warnings.join()).toContain('start this node with -cluster=red');
+    await expect.poll(() => warnings.join()).toContain('start the sender with -cluster=red');
+    expect(plain.messages()).toEqual([]);
+  });
+
+  test.for([
+    ['red', 'blue', 'belongs to cluster "red", not "blue"'],
+    ['red', undefined, 'belongs to cluster "red"; start the node with -cluster=red'],
+    [undefined, 'red', 'was created without a cluster name'],
+  ] as const)('a data directory of cluster %s refuses cluster %s and stays usable', async ([first, second, error]) => {
+    const directories = { data: newDirectory() };
+    const node = await startNode('A', { cluster: first, directories });
+    await node.send('kept');
+    await node.close();
+    await expect(startNode('A', { cluster: second, directories })).rejects.toThrow(error);
+    expect((await startNode('A', { cluster: first, directories })).messages()).toMatchObject([{ text: 'kept' }]);
+  });
+
+  test.for([
+    [['-cluster=a b'], 'invalid cluster name "a b"'],
+    [[`-cluster=${'a'.repeat(33)}`], 'must be 1 to 32'],
+    [['-cluster=red', '-simple'], 'simple mode is not supported in cluster "red"'],
+    [['-cluster=red', '-set=extensions=0'], 'extensions=0 is not supported in cluster "red"'],
+  ] as const)('peerster node %s is a usage error', async ([flags, error]) => {
+    expect(await runCommand('node', ...flags)).toMatchObject({ status: 2, errorLines: expect.arrayContaining([expect.stringContaining(error)]) });
+  });
+});
+
+describe('a network with a cluster name', () => {
+  test.for(['emulated', 'local', 'processes'] as const)('the %s engine runs its nodes in the cluster', async (engine) => {
+    await using network = await startNetwork({ engine, topology: 'line', nodes: 2, cluster: 'red' });
+    await network.node('n2').awaitMessage(await network.node('n1').send('hello'));
+    expect((await network.node('n2').info()).cluster).toBe('red');
+    await expect(network.rpc.addNodes({ network: network.name, nodes: [{ strategy: 'simple' }] })).rejects.toThrow(
+      'simple mode is not supported',
+    );
+  });
+
+  test('the emulator counts the header, and a capture does not change the traffic', async () => {
+    const file = 'nodes: 3\ntopology: ring\nend: 3 s\nwarmUp: 0 s\n';
+    const run = async (extra: string) => {
+      const { traffic } = (await runScenarioOnce(parseNetworkFile(file + extra, 'test.yaml'))).report;
+      return traffic.find(({ kind }) => kind === 'status') as (typeof traffic)[number];
+    };
+    const [short, long] = [await run('cluster: red'), await run('cluster: red12345')];
+    expect(short.packets).toBeGreaterThan(0);
+    expect(long.bytes).toBe(short.bytes + 5 * short.packets);
+    expect(await run(`cluster: red\npcap: ${newDirectory()}`)).toEqual(short);
+  });
+
+  test('a network file keeps its cluster when it is written, and rejects what a cluster does not support', () => {
+    const file = 'nodes: 2\ntopology: line\ncluster: red\n';
+    expect(formatNetworkFile(parseNetworkFile(file, 'test.yaml'))).toContain('cluster: red');
+    for (const extra of ['strategy: simple', 'overrides: { nodes: n1, settings: { extensions: 0 } }'])
+      expect(() => parseNetworkFile(file + extra, 'test.yaml')).toThrow('not supported in cluster "red"');
+  });
+
+  test('GetNode reports a stall on a link that carries Statuses but not the message', async () => {
+    const file = 'nodes: 2\ntopology: line\ncluster: red\nlinks: { mtu: 200 B }';
+    const network = await openNetwork({ shape: { $case: 'networkFile', value: file } });
+    await network.node('n1').send('x'.repeat(500));
+    await network.advance(40_000);
+    expect((await network.node('n2').info()).stalls).toMatchObject([
+      { origin: 'n1', lastId: 0, peerLastId: 1, cause: 'not-received' },
+    ]);
+  });
+});
