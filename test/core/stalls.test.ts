@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { STALL_TIMEOUT_MS, type Stall } from '../../src/core/delivery/stall-detector.js';
-import { type Packet, rumor } from '../../src/core/protocol/packet.js';
+import { historyStatus, type Packet, rumor, STANDARD_CAPABILITIES } from '../../src/core/protocol/packet.js';
 import { StallLogger } from '../../src/node/logging/stall-logger.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
@@ -57,6 +57,14 @@ describe('stalled replication', () => {
   test('a peer that was ahead is reported as the cause when it becomes unreachable', () => {
     const harness = new NodeHarness({ peers: [a] }).receive(a, vector('Ann', 4)).publish('x').wait(STALL_TIMEOUT_MS);
     expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', cause: 'peer-unreachable' }]);
+  });
+
+  test('a node names discarded history as the cause if it may not skip on the word of a discovered peer', () => {
+    const range = { origin: 'Ann', firstId: 5, nextId: 9, anchor: undefined, publishedAt: undefined };
+    const harness = repeat(new NodeHarness({ settings: { extensions: 1 } }), SECONDS + 1, () => [
+      historyStatus('offer', [range], STANDARD_CAPABILITIES),
+    ]);
+    expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', peerNextId: 9, cause: 'history-unavailable' }]);
   });
 
   test('a peer that makes up origins fills only its own share of the sample', () => {

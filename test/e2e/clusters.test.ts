@@ -49,19 +49,25 @@ describe('a node with a cluster name', () => {
     [['-cluster=red', '-simple'], 'simple mode is not supported in cluster "red"'],
     [['-cluster=red', '-set=extensions=0'], 'extensions=0 is not supported in cluster "red"'],
   ] as const)('peerster node %s is a usage error', async ([flags, error]) => {
-    expect(await runCommand('node', ...flags)).toMatchObject({ status: 2, errorLines: expect.arrayContaining([expect.stringContaining(error)]) });
+    expect(await runCommand('node', ...flags)).toMatchObject({
+      status: 2,
+      errorLines: expect.arrayContaining([expect.stringContaining(error)]),
+    });
   });
 });
 
 describe('a network with a cluster name', () => {
-  test.for(['emulated', 'local', 'processes'] as const)('the %s engine runs its nodes in the cluster', async (engine) => {
-    await using network = await startNetwork({ engine, topology: 'line', nodes: 2, cluster: 'red' });
-    await network.node('n2').awaitMessage(await network.node('n1').send('hello'));
-    expect((await network.node('n2').info()).cluster).toBe('red');
-    await expect(network.rpc.addNodes({ network: network.name, nodes: [{ strategy: 'simple' }] })).rejects.toThrow(
-      'simple mode is not supported',
-    );
-  });
+  test.for(['emulated', 'local', 'processes'] as const)(
+    'the %s engine runs its nodes in the cluster',
+    async (engine) => {
+      await using network = await startNetwork({ engine, topology: 'line', nodes: 2, cluster: 'red' });
+      await network.node('n2').awaitMessage(await network.node('n1').send('hello'));
+      expect((await network.node('n2').info()).cluster).toBe('red');
+      await expect(network.rpc.addNodes({ network: network.name, nodes: [{ strategy: 'simple' }] })).rejects.toThrow(
+        'simple mode is not supported',
+      );
+    },
+  );
 
   test('the emulator counts the header, and a capture does not change the traffic', async () => {
     const file = 'nodes: 3\ntopology: ring\nend: 3 s\nwarmUp: 0 s\n';

@@ -1374,8 +1374,8 @@ type ReplicationStall struct {
 	PeerLastId uint32 `protobuf:"varint,5,opt,name=peer_last_id,json=peerLastId,proto3" json:"peer_last_id,omitempty"`
 	// The time for which the node has been behind without progress.
 	Duration *durationpb.Duration `protobuf:"bytes,6,opt,name=duration,proto3" json:"duration,omitempty"`
-	// The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
-	// versions may add causes.
+	// The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
+	// or `rejected`. Later versions may add causes.
 	Cause string `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
 	// A human-readable explanation of the cause.
 	Description   string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`

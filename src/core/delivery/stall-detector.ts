@@ -9,7 +9,7 @@ import type { Peers } from '../peers/peers.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
-import type { Rumor, Status, TreeStatus } from '../protocol/packet.js';
+import type { HistoryRange, Rumor, Status, TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
@@ -17,7 +17,9 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 /** The likely causes of a stall, with an explanation for operators. The keys are part of the API and of a metric. */
 export const STALL_CAUSES = {
   'not-received':
-    "the peer's Statuses arrive but the message does not; check for a path that drops large datagrams or all traffic to the peer, and whether the peer still stores the message",
+    "the peer's Statuses arrive but the message does not; check for a path that drops large datagrams or all traffic to the peer, and whether a course node still stores the message",
+  'history-unavailable':
+    'the peer has discarded the message, and this node may not skip it; add the peer with -peers, or check that it still has a signed message from the origin',
   'peer-unreachable': 'the peer has stopped responding, and no other peer has supplied the message',
   'origins-full': "this node's table of origins is full; check for a peer that forges node names",
   storage: "this node's disk is full or is not keeping up",
@@ -70,7 +72,7 @@ interface Lag {
   /** This node's next ID, which has not changed since `progressedAt`. */
   nextId: number;
   progressedAt: number;
-  /** The cause that follows from a drop of the missing rumor, if the rumor has arrived. */
+  /** The cause, if this node has dropped the missing rumor or the peer has discarded it. */
   cause: StallCause | undefined;
 }
 
@@ -105,6 +107,16 @@ export class StallDetector {
     if (report.kind === 'status')
       for (const { identifier, nextId } of report.want) this.compare(identifier, nextId, from);
     else for (const { origin, nextId } of report.entries) this.compare(origin, nextId, from);
+    if (report.kind === 'status' && report.history?.kind === 'offer')
+      for (const range of report.history.ranges) this.onOffer(range, from);
+  }
+
+  /** Records whether a peer's history of an origin starts after the rumor that this node needs. */
+  private onOffer({ origin, firstId, nextId }: HistoryRange, from: Peer): void {
+    if (firstId <= this.nextIdOf(origin)) return;
+    this.compare(origin, nextId, from);
+    const lag = this.lags?.get(from)?.byOrigin.get(origin);
+    if (lag !== undefined) lag.cause = 'history-unavailable';
   }
 
   /** Records why a rumor was dropped, in case it is the rumor that a lag is waiting for. */

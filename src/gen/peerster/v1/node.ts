@@ -768,8 +768,8 @@ export interface ReplicationStall {
     | Duration
     | undefined;
   /**
-   * The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
-   * versions may add causes.
+   * The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
+   * or `rejected`. Later versions may add causes.
    */
   cause: string;
   /** A human-readable explanation of the cause. */

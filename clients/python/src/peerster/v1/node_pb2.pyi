@@ -766,8 +766,8 @@ class ReplicationStall(google.protobuf.message.Message):
     peer_last_id: builtins.int
     """The highest ID that the peer has reached."""
     cause: builtins.str
-    """The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
-    versions may add causes.
+    """The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
+    or `rejected`. Later versions may add causes.
     """
     description: builtins.str
     """A human-readable explanation of the cause."""

@@ -590,8 +590,8 @@ export type ReplicationStall = Message<"peerster.v1.ReplicationStall"> & {
   duration?: Duration | undefined;
 
   /**
-   * The likely cause: `not-received`, `peer-unreachable`, `origins-full`, `storage`, `signature` or `rejected`. Later
-   * versions may add causes.
+   * The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
+   * or `rejected`. Later versions may add causes.
    *
    * @generated from field: string cause = 7;
    */
