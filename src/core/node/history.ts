@@ -121,6 +121,8 @@ export class History implements Timer {
     const origin = rumors.find(name);
     const needsAnchor = origin !== undefined && peers.hasCapability(from, Capability.signatures);
     const found = needsAnchor ? findAnchor(origin, wantedId) : undefined;
+    // A reply without an anchor would suggest that the origin is unsigned. The peer repeats its request.
+    if (found === 'loading') return;
     const anchor = found !== undefined && covers(range, found.id) ? found : undefined;
     this.send('start', [{ ...range, anchor }], from);
     const firstId = anchor === undefined ? Math.max(wantedId, range.firstId) : anchor.id + 1;

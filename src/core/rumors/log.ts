@@ -20,6 +20,11 @@ export class MessageLog {
   durable: DurableLog | undefined;
   /** Position of the oldest entry that has not been evicted. */
   oldest = 0;
+  /**
+   * If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. The field
+   * is only declared, so that it takes no space in other logs.
+   */
+  declare evicted?: LogEntry[];
   private entries: LogEntry[] = [];
   /** Position of `entries[0]`. Evicted entries stay in the array as placeholders until they make up half of it. */
   private firstPosition = 0;
@@ -135,6 +140,7 @@ export class MessageLog {
       const position = this.oldest++;
       const entry = this.restored === undefined ? this.takeEntry(position) : this.takeRestored(this.restored, position);
       if (entry.kind === 'private') this.privatePositions?.discardBelow(position);
+      this.evicted?.push(entry);
       this.listener?.onEvicted(entry);
     }
   }

@@ -258,8 +258,8 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   return { passed: false, measured, isCertain: true };
 }
 
-function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: RecordedRun): Measurement {
-  const pairs = [...expectedDeliveries(run, to)];
+function measureDelivered({ to, fraction, within, by, acceptsGaps }: DeliveryDeadline, run: RecordedRun): Measurement {
+  const pairs = [...expectedDeliveries(run, to, acceptsGaps)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
     return {
@@ -330,16 +330,19 @@ function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
 export function* expectedDeliveries(
   { recorder, runningNodes, names, warmUpEnd }: RecordedRun,
   to: NodePatterns,
+  acceptsGaps = false,
 ): Generator<ExpectedDelivery> {
   const selected = runningNodes.filter((node) => matchesPatterns(to, names[node] as string));
   for (const rumor of recorder.deliveryTable.published) {
     for (const node of selected) {
       const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - warmUpEnd;
+      const skippedAt = acceptsGaps ? recorder.deliveryTable.skippedAt(rumor, node) : undefined;
+      const at = rumor.isStoredAt(node) ? rumor.acceptedAt(node) : skippedAt;
       yield {
         rumor,
         node,
         published,
-        age: rumor.isStoredAt(node) ? Math.max(0, rumor.acceptedAt(node) - warmUpEnd - published) : undefined,
+        age: at === undefined ? undefined : Math.max(0, at - warmUpEnd - published),
       };
     }
   }

@@ -41,6 +41,11 @@ export interface NetworkObserver {
    * external node's message is unknown.
    */
   onAccepted?(at: number, node: number, origin: string, id: number, from: number): void;
+  /**
+   * Called when a node reports a gap, in order with `onAccepted`. Also called after a restart for the rumors that the
+   * node's log no longer contains.
+   */
+  onSkipped?(at: number, node: number, origin: string, firstId: number, lastId: number): void;
   onNodeChange?(at: number, node: number, change: NodeStateChange): void;
   onLinkChange?(at: number, a: number, b: number, isUp: boolean): void;
   /**
@@ -120,6 +125,11 @@ export class NetworkObservers {
 
   onAccepted(at: number, node: number, origin: string, id: number, from: number): void {
     for (const observer of this.observers) observer.onAccepted?.(at, node, origin, id, from);
+    this.notifyListeners();
+  }
+
+  onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number): void {
+    for (const observer of this.observers) observer.onSkipped?.(at, node, origin, firstId, lastId);
     this.notifyListeners();
   }
 

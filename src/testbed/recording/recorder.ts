@@ -66,6 +66,11 @@ export class Recorder implements NetworkObserver {
     if (from !== NO_NODE) this.countDelivery(at, node, from);
   }
 
+  onSkipped(at: number, node: number, origin: string, firstId: number, lastId: number): void {
+    this.order.skip(at, node, origin, firstId, lastId);
+    this.deliveryTable.skip(at, node, origin, lastId);
+  }
+
   get countsArrivals(): boolean {
     return this.arrivals !== undefined;
   }
@@ -135,6 +140,9 @@ class DeliveryTable {
   readonly rumors: RumorRecord[] = [];
   private readonly byOrigin = new Map<string, Map<number, RumorRecord>>();
 
+  /** The gaps of each node and origin, in ascending order. */
+  private readonly gaps = new Map<number, Map<string, { readonly lastId: number; readonly at: number }[]>>();
+
   /** @param nodes Initial number of nodes. The number grows as nodes join. */
   constructor(private nodes: number) {}
 
@@ -144,6 +152,21 @@ class DeliveryTable {
     const rumor = this.find(origin, id) ?? this.add(origin, id);
     rumor?.accept(node, roundToMicroseconds(Math.max(0, at)), from);
     return rumor !== undefined;
+  }
+
+  /** Records that a node has skipped the rumors of an origin that it was missing, up to `lastId`. */
+  skip(at: number, node: number, origin: string, lastId: number): void {
+    let byOrigin = this.gaps.get(node);
+    if (byOrigin === undefined) this.gaps.set(node, (byOrigin = new Map()));
+    if (byOrigin.get(origin)?.push({ lastId, at }) === undefined) byOrigin.set(origin, [{ lastId, at }]);
+  }
+
+  /** Returns the time at which a node skipped a rumor that it does not have, or undefined if it has not. */
+  skippedAt({ origin, id }: RumorRecord, node: number): number | undefined {
+    return this.gaps
+      .get(node)
+      ?.get(origin)
+      ?.find(({ lastId }) => lastId >= id)?.at;
   }
 
   find(origin: string, id: number): RumorRecord | undefined {
@@ -157,10 +180,12 @@ class DeliveryTable {
     return rumor;
   }
 
-  /** Returns whether all of the given nodes have the same set of rumors. */
+  /** Returns whether all of the given nodes have received or skipped the same set of rumors. */
   isEqualAt(nodes: readonly number[]): boolean {
+    const isPast = (rumor: RumorRecord, node: number): boolean =>
+      rumor.isStoredAt(node) || this.skippedAt(rumor, node) !== undefined;
     return this.rumors.every((rumor) =>
-      nodes.every((node) => rumor.isStoredAt(node) === rumor.isStoredAt(nodes[0] as number)),
+      nodes.every((node) => isPast(rumor, node) === isPast(rumor, nodes[0] as number)),
     );
   }
 
@@ -174,6 +199,7 @@ class DeliveryTable {
    * until that time.
    */
   resetNode(node: number, at: number | undefined): void {
+    this.gaps.delete(node);
     for (const rumor of this.rumors) rumor.resetNode(node, at);
   }
 
@@ -200,7 +226,7 @@ export interface OrderViolation {
 const MAX_EXAMPLES = 20;
 
 /**
- * Checks that each node accepts each origin's rumors exactly once and in order.
+ * Checks that each node accepts each origin's rumors exactly once and in order, apart from the gaps that it reports.
  *
  * Route rumors use IDs but are not reported to this checker, so a skipped ID is a violation only if the ID belongs to a
  * rumor with a payload. That is decided at the end of the run, because reports from different processes can arrive out
@@ -222,11 +248,16 @@ class OrderChecker {
   >();
 
   accept(at: number, node: number, origin: string, id: number): void {
+    this.skip(at, node, origin, id, id);
+    this.origins.get(origin)?.messageIds.add(id);
+  }
+
+  /** Moves a node past the IDs from `id` through `lastId`, and checks that `id` was the expected ID. */
+  skip(at: number, node: number, origin: string, id: number, lastId: number): void {
     let known = this.origins.get(origin);
     if (known === undefined) this.origins.set(origin, (known = { messageIds: new Set(), nextIds: new Map() }));
     const expected = known.nextIds.get(node) ?? 1;
-    known.nextIds.set(node, id + 1);
-    known.messageIds.add(id);
+    known.nextIds.set(node, lastId + 1);
     if (id === expected) return;
     const key = `${expected} ${id} ${origin}`;
     const mismatch = this.mismatches.get(key);

@@ -17,6 +17,8 @@ export interface DeliveryDeadline {
   readonly fraction: number;
   readonly within?: number | undefined;
   readonly by?: number | undefined;
+  /** Whether a rumor also counts as delivered if the node has reported it as part of a gap. */
+  readonly acceptsGaps?: boolean;
 }
 
 interface AssertionDefinition<F = FieldDefinitions, V = object> extends KindDefinition<F, V> {
@@ -108,20 +110,20 @@ export const ASSERTION_KINDS = {
   }),
   converged: define({
     fields: { by: { unit: 'time', description: 'Time by which every running node must have every published rumor.' } },
-    description: 'Asserts that every running node has every rumor by a given time.',
-    deadline: ({ by }) => ({ ...FULL_DELIVERY, by }),
+    description: 'Asserts that every running node has every rumor, or has reported a gap for it, by a given time.',
+    deadline: ({ by }) => ({ ...FULL_DELIVERY, by, acceptsGaps: true }),
     describe: ({ by }) => `converged by ${formatMs(by)}`,
   }),
   inOrder: define({
     fields: {},
     description:
-      'Asserts that every node delivers the messages of each origin in ID order, without duplicates or gaps.',
+      'Asserts that every node delivers the messages of each origin in ID order, without duplicates or unreported gaps.',
     describe: () => 'delivered in order without duplicates',
   }),
   noneLost: define({
     fields: {},
-    description: 'Asserts that no running node is missing a rumor at the end of the run.',
-    deadline: () => FULL_DELIVERY,
+    description: 'Asserts that no running node is missing a rumor at the end of the run without having reported a gap.',
+    deadline: () => ({ ...FULL_DELIVERY, acceptsGaps: true }),
     describe: () => 'no messages lost',
   }),
   conforms: define({
@@ -142,7 +144,7 @@ export const ASSERTION_KINDS = {
       'residue',
       'Asserts that the fraction of (rumor, running node) pairs still undelivered at the end of the run is within the given bounds.',
     ),
-    deadline: () => FULL_DELIVERY,
+    deadline: () => ({ ...FULL_DELIVERY, acceptsGaps: true }),
   }),
   packetsPerDelivery: defineBounded(
     'amount',

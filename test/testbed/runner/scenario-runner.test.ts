@@ -43,6 +43,30 @@ describe('ScenarioRunner', () => {
     },
   );
 
+  test.each(['', 'storage: {retentionSize: 4 kB}', 'cluster: test'])(
+    'assertions other than delivered accept the gaps that a node reports (%s)',
+    async (extra) => {
+      const { assertionResults, result } = await run(`
+nodes: 3
+topology: line
+settings: {maxLogEntries: 4}
+${extra}
+workload: {from: n1, every: 20 ms, messages: 150}
+timeline:
+  - {at: 100 ms, crash: n3}
+  - {at: 4 s, restart: n3, memory: lost}
+  - {at: 6 s, crash: n3}
+  - {at: 7 s, restart: n3, memory: lost}
+assert: [inOrder, noneLost, delivered]`);
+      expect(assertionResults.map(({ passed, measured }) => passed || measured)).toEqual([
+        true,
+        true,
+        expect.stringContaining('never reached n3'),
+      ]);
+      expect(result.violations).toEqual([]);
+    },
+  );
+
   test('a run ends once the timeline has finished and the nodes have converged', async () => {
     const { report } = await run(`${RING}timeline: [{at: 4 s, publish: {from: n2, text: last}}]`);
     expect(report.rumors).toBe(3);

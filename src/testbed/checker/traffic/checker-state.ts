@@ -14,6 +14,7 @@ export type CheckedSettings = Pick<
   Settings,
   'ackTimeout' | 'antiEntropy' | 'antiEntropyJitter' | 'hopLimit' | 'coin'
 > & {
+  readonly joinHistory?: number;
   /** Whether the node runs the gossip protocol. False in simple mode. */
   readonly gossips: boolean;
 };
@@ -201,9 +202,11 @@ const MAX_FULL_STATUS_BYTES = 7_000;
 class NodeHistory {
   /**
    * Whether the history is unreliable. This happens if the node received too many rumors to track, restored rumors
-   * from disk, or received a corrupted datagram whose effect is unknown.
+   * from disk, may have skipped rumors, or received a corrupted datagram whose effect is unknown.
    */
   isIncomplete = false;
+  /** Whether the node has stated that it has discarded rumors. It cannot be expected to send every missing rumor. */
+  hasDiscarded = false;
   /** The highest next ID that the node has reported in its own Status packets, by origin. */
   readonly announced = new Map<string, number>();
   /** The version vector that each neighbor last reported to this node, as next IDs by origin. */

@@ -204,7 +204,7 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   arrived(seen: ObservedPacket): void {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
-    if (own === undefined || !hasVersionVector(packet)) return;
+    if (own === undefined || !hasVersionVector(packet) || this.state.node(to).history.hasDiscarded) return;
     if (reportedNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.hasAnnounced(to, own.missing))
       return;
     own.requests++;
@@ -344,7 +344,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at, bytes } = seen;
-    if (!hasVersionVector(packet)) return;
+    if (!hasVersionVector(packet) || this.state.node(to).history.hasDiscarded) return;
     const request = this.records.find(to, from);
     if (request !== undefined) {
       const nextId = reportedNextId(packet, request.origin, bytes);

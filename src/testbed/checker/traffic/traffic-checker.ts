@@ -4,7 +4,9 @@
 // the checks in datagram-checks.ts, rumor-checks.ts and status-checks.ts. The checks are lenient because they can
 // observe only the traffic, not the nodes' internal state. `RecentOutput` provides the output lines that accompany a
 // violation.
+
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
 import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { escapeInvisible, LineFormatter, PRINTED_EVENT_KINDS } from '../../../node/logging/line-formatter.js';
@@ -86,6 +88,12 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     const { name, settings, history } = this.state.node(datagram.from);
     if (!settings.gossips) return;
     if (hasVersionVector(packet)) history.addOwnStatus(packet);
+    if (packet.kind === 'status' && packet.history !== undefined) {
+      const { kind, ranges } = packet.history;
+      // A node sends a fetch before it skips rumors (H4).
+      if (kind === 'fetch') history.isIncomplete = true;
+      else if (kind !== 'query') history.hasDiscarded ||= ranges.some(({ firstId }) => firstId > 1);
+    }
     if (packet.kind === 'rumor' && packet.origin === name) history.addOwnRumor(packet);
     for (const check of this.checks) check.sent?.(seen);
   }
@@ -94,6 +102,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     const seen = { ...datagram, packet };
     const { settings, history } = this.state.node(datagram.to);
     if (!settings.gossips) return;
+    if (settings.joinHistory !== undefined && settings.joinHistory < LIMITS.maxRumorId) history.isIncomplete = true;
     // The effect of a corrupted datagram on the node is unknown.
     if (isAltered) history.isIncomplete = true;
     if (packet.kind === 'rumor') history.addReceived(packet, seen);

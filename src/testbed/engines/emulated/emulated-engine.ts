@@ -2,9 +2,11 @@
 //
 // This file implements the `Engine` commands and queries: node lifecycle, links and publishing. The base class in
 // simulator.ts processes the events, and virtual-time.ts decides when time advances.
+
 import { Node, type NodeOptions } from '../../../core/node.js';
 import type { Connections, Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
@@ -226,6 +228,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     // Files survive a restart only on a node with a disk, and must then be served before their first local use.
     if (storage === undefined) node.fileDisk = undefined;
     else if (node.fileDisk !== undefined) void node.core.files;
+    if (!options.simple && (settings.maxLogEntries < LIMITS.logEntries || settings.maxLogBytes < LIMITS.logBytes))
+      node.core.log.evicted = [];
     while (node.program?.advanceTo(this.now).start() === false) yield { unit: 'nodes', count: index };
     this.flush(node);
     this.logDisks?.attach(index);

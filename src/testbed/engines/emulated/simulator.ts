@@ -427,15 +427,31 @@ export abstract class Simulator implements Outbox {
   protected reportAccepted(index: number): void {
     const node = this.nodes.at(index);
     const { log } = node.core;
+    // A small log can evict an entry in the step that appended it.
+    const evicted = log.evicted?.splice(0);
+    const first = log.oldest - (evicted?.length ?? 0);
+    if (node.reportedPosition === 0 && first > 0) this.reportDiscarded(index);
     for (
-      let position = Math.max(node.reportedPosition, log.oldest);
+      let position = Math.max(node.reportedPosition, first);
       this.observers.wantsAccepted && position < log.next;
       position++
     ) {
-      const { kind, origin, id, receivedFrom, at } = log.at(position);
+      const { kind, origin, id, firstId = id, receivedFrom, at } = evicted?.[position - first] ?? log.at(position);
       if (kind === 'rumor') this.observers.onAccepted(at, index, origin, id, receivedFrom?.port ?? -1);
+      else if (kind === 'gap') this.observers.onSkipped(at, index, origin, firstId, id);
     }
     node.reportedPosition = log.next;
+  }
+
+  /** Reports the rumors that a restarted node has accepted earlier, but that its restored log no longer contains. */
+  private reportDiscarded(index: number): void {
+    const { core } = this.nodes.at(index);
+    const firstIds = new Map(core.vector().map(({ identifier, nextId }) => [identifier, nextId]));
+    for (let position = core.log.next - 1; position >= core.log.oldest; position--) {
+      const { kind, origin, id, firstId = id } = core.log.at(position);
+      if (kind === 'rumor' || kind === 'gap') firstIds.set(origin, firstId);
+    }
+    for (const [origin, id] of firstIds) if (id > 1) this.observers.onSkipped(this.now, index, origin, 1, id - 1);
   }
 }
 

@@ -188,10 +188,10 @@ class LocalInstance implements NodeInstance {
   private reportAccepted(): void {
     const log = this.control.query((node) => node.log);
     while (this.position < log.end) {
-      const { kind, origin, id, receivedFrom: via, at } = log.at(Math.max(this.position, log.oldest));
+      const { kind, origin, id, firstId = id, receivedFrom: via, at } = log.at(Math.max(this.position, log.oldest));
       this.position = Math.max(this.position, log.oldest) + 1;
-      if (kind === 'rumor' || kind === 'simple')
-        this.init.onAccepted(origin, id, via, this.init.time.fromMonotonic(at));
+      if (kind === 'gap') this.init.onSkipped(origin, firstId, id);
+      else if (kind !== 'private') this.init.onAccepted(origin, id, via, this.init.time.fromMonotonic(at));
     }
   }
 

@@ -314,12 +314,12 @@ class VectorMirror {
     }
   }
 
-  private read({ kind, origin, id, receivedFrom, acceptTime }: NodeMessage): void {
+  private read({ kind, origin, id, receivedFrom, acceptTime, gap }: NodeMessage): void {
     if (kind === MessageKind.MESSAGE_KIND_PRIVATE) return;
     if (id > 0) this.advance(origin, id + 1);
     const via = receivedFrom === '' ? undefined : parseAddress(receivedFrom, 'peer');
-    if (kind !== MessageKind.MESSAGE_KIND_GAP)
-      this.init.onAccepted(origin, id, via, this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()));
+    if (gap !== undefined) this.init.onSkipped(origin, gap.firstId, gap.lastId);
+    else this.init.onAccepted(origin, id, via, this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()));
     this.log.emit('read');
   }
 

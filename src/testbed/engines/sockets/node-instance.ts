@@ -28,6 +28,8 @@ export interface NodeInit extends NodeConfig {
    * origin. `at` is a network time in milliseconds.
    */
   readonly onAccepted: (origin: string, id: number, via: Peer | undefined, at: number) => void;
+  /** Called for each gap that the node reports, in order with `onAccepted`. */
+  readonly onSkipped: (origin: string, firstId: number, lastId: number) => void;
   readonly onEvent: (event: NodeEvent) => void;
   /** The node's index in the network. */
   readonly node: number;

@@ -432,6 +432,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       },
       onAccepted: (origin, id, via, at) =>
         observers.onAccepted(at, node, origin, id, (via && socketLinks.nodeOf(via)) ?? -1),
+      onSkipped: (origin, firstId, lastId) => observers.onSkipped(time.now, node, origin, firstId, lastId),
       onEvent: (event) => observers.onEvent(time.now, node, event),
       traffic,
       mayHaveRouteRumors: () => this.mayHaveRouteRumors,

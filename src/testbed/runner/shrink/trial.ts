@@ -118,7 +118,7 @@ function classifyLateDelivery(
   run: RecordedRun,
   paths: ReachabilityHistory,
 ): Classification {
-  const pairs = [...expectedDeliveries(run, deadline.to)];
+  const pairs = [...expectedDeliveries(run, deadline.to, deadline.acceptsGaps)];
   const dueAt = ({ published }: ExpectedDelivery): number =>
     Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
   const end = paths.end - run.warmUpEnd;
