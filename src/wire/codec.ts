@@ -27,7 +27,7 @@ import {
   treeStatus,
 } from '../core/protocol/packet.js';
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
-import { packetOffset } from './cluster-header.js';
+import { CLUSTER_MARKER, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
 import { type Fragment, isValidFragment } from './fragments.js';
 import {
   DATA_REPLY_FORMAT,
@@ -122,6 +122,10 @@ let slabUsed = 0;
  */
 export function decode(bytes: Uint8Array, dialect: Dialect): WirePacket | DropReason {
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
+  if (bytes[0] === CLUSTER_MARKER) {
+    const header = readClusterHeader(bytes);
+    if (header?.format !== PLAIN_FORMAT) return header === undefined ? 'malformed' : 'unknown-kind';
+  }
   reader.open(bytes, packetOffset(bytes), bytes.length);
   let field = 0;
   let messages = 0;

@@ -158,6 +158,7 @@ export class FakeControl implements NodeControl {
       simple: false,
       strategyName: 'mongering',
       retransmissionCount: 0,
+      listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,
       publish: (text) => this.publish(text),
