@@ -294,7 +294,8 @@ func (n *Node) Routes(ctx context.Context) ([]*pb.Route, error) {
 	})
 }
 
-// VersionVector maps each origin to the highest ID up to which a node has every rumor from that origin.
+// VersionVector maps each origin to the highest ID up to which a node has every rumor from that origin. In a cluster,
+// the IDs refer to the latest epoch that the node has seen. Use [Node.AwaitMessage] across restarts of an origin.
 type VersionVector map[string]uint32
 
 // VersionVector returns the node's current version vector.
@@ -316,7 +317,10 @@ func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, timeout ti
 // AwaitMessage waits until the node has the rumor identified by sent, the result of [Node.Send] on any node. See
 // [Node.AwaitRumors] for the timeout and errors.
 func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, timeout time.Duration) error {
-	return n.AwaitRumors(ctx, VersionVector{sent.Origin: sent.Id}, timeout)
+	entry := &pb.VersionVectorEntry{Origin: sent.Origin, Epoch: sent.Epoch, LastId: sent.Id}
+	request := &pb.AwaitRumorsRequest{VersionVector: []*pb.VersionVectorEntry{entry}, Timeout: durationpb.New(timeout)}
+	_, err := n.RPC.AwaitRumors(n.OutgoingContext(ctx), request)
+	return wrap(err)
 }
 
 // Shutdown asks the node to stop gracefully, as SIGTERM does. To simulate a crash, use [Node.Kill].

@@ -295,18 +295,18 @@ func (w *Watch) resume(cause error) error {
 type dedup struct {
 	highest, earlier map[vectorKey]uint32
 	first            map[vectorKey]*pb.NodeMessage
-	epochs           map[string]uint32 // epoch of each origin when the watch started
+	epochs           map[string]string // epoch of each origin when the watch started
 }
 
 // vectorKey identifies a sequence of rumor IDs. It includes the receiving node because a network watch delivers each
 // rumor once per node.
 type vectorKey struct {
 	node, origin string
-	epoch        uint32
+	epoch        string
 }
 
 func newDedup() *dedup {
-	return &dedup{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, epochs: map[string]uint32{}}
+	return &dedup{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, epochs: map[string]string{}}
 }
 
 // restart records that the node has started a new log.
@@ -344,10 +344,16 @@ func (s *dedup) add(message *pb.NodeMessage) bool {
 	if !isOwn {
 		s.detectIDReuse(key, message)
 	}
-	isOld := message.GetEpoch() < s.epochs[message.Origin]
+	isOld := isEarlierEpoch(message.GetEpoch(), s.epochs[message.Origin])
 	isNew := isOwn || !isOld && message.Id > s.earlier[key]
 	s.record(key, message.Id)
 	return isNew
+}
+
+// isEarlierEpoch compares the numeric epochs of a network. The epochs of a cluster are longer and have no order.
+func isEarlierEpoch(epoch, other string) bool {
+	const clusterEpochLength = 16
+	return len(other) < clusterEpochLength && (len(epoch) < len(other) || len(epoch) == len(other) && epoch < other)
 }
 
 // detectIDReuse resets the state for an origin that has restarted its IDs at 1, which happens if every node that had

@@ -7,12 +7,14 @@ import type { VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
+import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
 import { gapOf, type LogEntry, type LogEntryKind, type MessageLog, type SkippedRange } from '../core/rumors/log.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
+import { listVersionVector } from '../node/control/version-vector.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
@@ -85,6 +87,8 @@ export interface Message {
   readonly kind: LogEntryKind;
   /** Name of the node that published the message. */
   readonly origin: string;
+  /** In a cluster, the run of the origin that published the rumor. IDs restart at 1 in each epoch. */
+  readonly epoch: string | undefined;
   /** The origin's sequential ID, starting at 1. Zero for simple and private messages. The last ID of a gap. */
   readonly id: number;
   /** The payload. Empty for a gap. */
@@ -215,7 +219,7 @@ export class EmbeddedNode implements AsyncDisposable {
     const log = this.udp.query((node) => node.log);
     const start = from === undefined ? log.oldest : from - 1;
     const count = Math.max(0, log.end - start);
-    return Array.from({ length: count }, (_, index) => this.messageAt(log, start + index));
+    return Array.from({ length: count }, (_, index) => this.messageAt(log, start + index) ?? []).flat();
   }
 
   /**
@@ -255,16 +259,17 @@ export class EmbeddedNode implements AsyncDisposable {
     }
   }
 
-  /** Returns, for each origin, the highest ID up to which the node has every rumor. */
+  /** Returns, for each origin, the highest ID up to which the node has every rumor of the origin's latest epoch. */
   versionVector(): VersionVector {
-    const entries = this.udp.query((node) => node.vector());
-    return Object.fromEntries(entries.map(({ identifier, nextId }) => [identifier, nextId - 1]));
+    const entries = this.udp.query(listVersionVector);
+    return Object.fromEntries(entries.map(({ identifier, nextId }) => [nodeNameOf(identifier), nextId - 1]));
   }
 
   /**
    * Waits until the node has every rumor that a version vector covers.
    *
-   * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
+   * @param vector - The last required ID of each origin, for example `{ alice: 3 }`. In a cluster, the IDs refer to
+   *   the latest epoch that this node has seen. Use `awaitMessage` if the origin may have restarted.
    * @throws {PeersterError} `TIMED_OUT` (`metadata.missing` lists the missing IDs) or `CLOSED`.
    */
   awaitRumors(
@@ -272,8 +277,8 @@ export class EmbeddedNode implements AsyncDisposable {
     { timeout = Number.POSITIVE_INFINITY, signal }: EmbeddedWaitOptions = {},
   ): Promise<void> {
     const lastIds: [string, number][] = vector instanceof Map ? [...vector] : Object.entries(vector);
-    const nextIds = lastIds.map(([origin, lastId]) => [origin, lastId + 1] as const);
-    return withPublicErrors(() => awaitVersionVector(this.udp, this.notifier, nextIds, { timeout, signal }));
+    const entries = lastIds.map(([origin, lastId]) => ({ origin, lastId }));
+    return withPublicErrors(() => awaitVersionVector(this.udp, this.notifier, entries, { timeout, signal }));
   }
 
   /**
@@ -282,8 +287,13 @@ export class EmbeddedNode implements AsyncDisposable {
    * @param message - The result of `send` on any node.
    * @throws {PeersterError} `TIMED_OUT` or `CLOSED`.
    */
-  awaitMessage(message: Pick<Message, 'origin' | 'id'>, options: EmbeddedWaitOptions = {}): Promise<void> {
-    return this.awaitRumors({ [message.origin]: message.id }, options);
+  awaitMessage(
+    { origin, epoch, id }: Pick<Message, 'origin' | 'id'> & Partial<Pick<Message, 'epoch'>>,
+    { timeout = Number.POSITIVE_INFINITY, signal }: EmbeddedWaitOptions = {},
+  ): Promise<void> {
+    return withPublicErrors(() =>
+      awaitVersionVector(this.udp, this.notifier, [{ origin, epoch, lastId: id }], { timeout, signal }),
+    );
   }
 
   /** Returns the node's peers. Configured peers come first, in the order in which they were added. */
@@ -387,8 +397,10 @@ export class EmbeddedNode implements AsyncDisposable {
     const waiter = this.notifier.register(signal);
     try {
       for (let position = start; signal?.aborted !== true; ) {
-        if (position < log.end) yield this.messageAt(log, position++);
-        else if (this.closing.aborted) return;
+        if (position < log.end) {
+          const message = this.messageAt(log, position++);
+          if (message !== undefined) yield message;
+        } else if (this.closing.aborted) return;
         else await waiter.wait();
       }
     } finally {
@@ -396,8 +408,10 @@ export class EmbeddedNode implements AsyncDisposable {
     }
   }
 
-  private messageAt(log: MessageLog, position: number): Message {
-    return withPublicErrors(() => this.toMessage(log.at(position), position));
+  /** Returns the message at a log position, or undefined if the entry only repeats an earlier request. */
+  private messageAt(log: MessageLog, position: number): Message | undefined {
+    const entry = withPublicErrors(() => log.at(position));
+    return entry.isRetry === true ? undefined : this.toMessage(entry, position);
   }
 
   private toMessage(entry: LogEntry, position: number): Message {
@@ -406,7 +420,8 @@ export class EmbeddedNode implements AsyncDisposable {
     return {
       offset: position + 1,
       kind,
-      origin,
+      origin: nodeNameOf(origin),
+      epoch: epochOf(origin) || undefined,
       id,
       text: gap === undefined ? text : '',
       gap,

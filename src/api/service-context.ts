@@ -34,7 +34,7 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     readonly control: Control,
     readonly version: string,
     readonly shutdownSignal: AbortSignal,
-    readonly epochOf?: (origin: string, id: number) => number,
+    readonly epochOf?: (origin: string, id: number) => string | undefined,
   ) {
     this.log = control.query((node) => node.log);
     this.notifier = new ChangeNotifier(control, shutdownSignal);

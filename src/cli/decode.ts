@@ -2,10 +2,12 @@
 //
 // This file extracts UDP payloads from classic pcap files by parsing the link layer, IPv4 or IPv6, and UDP headers. It
 // does not reassemble IP fragments. The payloads are decoded by src/wire/explain.ts.
+
 import { readFile } from 'node:fs/promises';
 import { Option, Command as Parser } from 'commander';
 import { formatCount } from '../core/format.js';
 import { toHex } from '../core/hashing/hash.js';
+import { formatOrigin } from '../core/protocol/epoch.js';
 import type { Dialect } from '../core/protocol/packet.js';
 import { verifyEd25519 } from '../node/ed25519.js';
 import { detectEncoding } from '../testbed/scenario/decode-text.js';
@@ -360,7 +362,7 @@ function checkSignatures(bytes: Uint8Array): readonly CheckedSignature[] {
     const signature = rumor.kind === 'rumor' ? readRumorSignature(rumor) : undefined;
     if (rumor.kind !== 'rumor' || rumor.raw === undefined || signature === undefined) return [];
     const valid = verifyEd25519(signedBytes(rumor.raw), signatureBytes(rumor.raw), signature.key);
-    return [{ origin: rumor.origin, id: rumor.id, key: toHex(signature.key), valid }];
+    return [{ origin: formatOrigin(rumor.origin), id: rumor.id, key: toHex(signature.key), valid }];
   });
 }
 

@@ -32,7 +32,7 @@ import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
 import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
-import { drawEpoch, joinOrigin, validateClusterNodeName } from './protocol/epoch.js';
+import { drawEpoch, epochOf, joinOrigin, validateClusterNodeName } from './protocol/epoch.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, GapReason, NodeEvent } from './protocol/events.js';
 import { LIMITS, type LimitName } from './protocol/limits.js';
@@ -40,8 +40,10 @@ import { memoryLimits } from './protocol/memory-limits.js';
 import {
   addressValidationStatus,
   Capability,
+  type ClusterFields,
   type Dialect,
   type Packet,
+  type PreviousEpoch,
   type Receipt,
   type RouteControlPacket,
   type Rumor,
@@ -53,8 +55,9 @@ import {
 import type { Random } from './protocol/random.js';
 import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
-import { validateMessageText, validatePacket } from './protocol/validation.js';
+import { hasValidEpoch, validateMessageText, validatePacket } from './protocol/validation.js';
 import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
+import { EpochIndex } from './rumors/epoch-index.js';
 import type {
   DataLossScope,
   DurableLog,
@@ -245,6 +248,8 @@ export class Node {
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
+    if (packet.kind === 'rumor' && this.cluster !== undefined && !hasValidEpoch(packet))
+      return this.drop('bad-epoch', from);
     this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
@@ -300,6 +305,7 @@ export class Node {
   /** Ends an event-loop iteration. Verifies pending signatures and sends the batched acknowledgments. */
   endIteration(): void {
     this.checkSignatures();
+    this.rumorReceiver?.epochOrder?.release();
     this.dissemination?.endIteration?.();
     this.dissemination?.delivery.endIteration();
     this.signer?.flush();
@@ -308,16 +314,17 @@ export class Node {
   /**
    * Publishes a message to all nodes. Call this method only when `isSettled` is true.
    *
+   * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
    * @returns The new log entry and its position.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, or DISK_FAILED if the disk is full.
    */
-  publish(text: string): PositionedEntry {
+  publish(text: string, request?: PublishedRequest): PositionedEntry {
     validateMessageText(text);
     this.log.checkDiskSpace();
     const { outbox } = this.parts;
     if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination: undefined });
     if (this.simpleMode !== undefined) return this.entryAt(this.simpleMode.publish(text));
-    return this.entryAt(this.issue(text));
+    return this.entryAt(this.issue(text, request));
   }
 
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
@@ -359,6 +366,11 @@ export class Node {
   /** Returns the ID of the next rumor that this node expects from an origin, which is 1 for an unknown origin. */
   nextId(origin: string): number {
     return this.parts.rumors.find(origin)?.nextId ?? 1;
+  }
+
+  /** Returns the origin of the named node's latest known epoch, or the name itself if no epoch is known. */
+  latestOriginOf(name: string): string {
+    return this.parts.rumors.findLatest(name)?.name ?? name;
   }
 
   /** Returns whether a peer has announced a capability. */
@@ -452,13 +464,10 @@ export class Node {
   }
 
   /** Creates this node's next rumor and starts disseminating it. Returns its position in the log. */
-  private issue(text: string): number {
+  private issue(text: string, request?: PublishedRequest): number {
     // Verify the pending rumors first. Some may come from a previous run of this node and would change the next ID.
     this.checkSignatures();
-    const cluster =
-      this.cluster === undefined
-        ? undefined
-        : { publishedAt: this.parts.wallTime, requestId: '', requestIndex: 0, previous: undefined };
+    const cluster = this.parts.clusterFieldsFor(text, request);
     const { rumor, position } = this.parts.rumors.issue(text, this.signer, cluster);
     this.sequenceRecovery?.onIssued(rumor.id);
     this.delivery.onAccepted();
@@ -610,6 +619,7 @@ export class Node {
     if ((status.capabilities & Capability.query) !== 0 && this.settings.extensions !== 0)
       this.parts.outbox.send(this.parts.vector.withEntries([]), from);
     this.routeDiscovery?.onStatus(from);
+    this.rumorReceiver?.epochOrder?.onStatus(status);
     this.catchUp?.join?.onStatus(status, from);
     if (this.settings.extensions === 0) this.compare(status, from);
     else if (status.history !== undefined) this.history.receive(status.history, from);
@@ -689,6 +699,13 @@ export class Node {
   }
 }
 
+/** Identifies a message within the client request that published it. */
+export interface PublishedRequest {
+  readonly requestId: string;
+  /** Index of the message in the request. */
+  readonly index: number;
+}
+
 /** The configuration of a `Node` and the services that its host provides. */
 export interface NodeOptions {
   readonly name: string;
@@ -735,12 +752,30 @@ interface Membership {
   readonly cluster: string;
   readonly origin: string;
   readonly toWall: (at: number) => number;
+  /** Time at which the node started, in Unix milliseconds. */
+  readonly startTime: number;
+  /** The origin of the node's last message on disk. Undefined once the node has published a message in this run. */
+  previousOrigin: string | undefined;
 }
 
-function membershipOf({ cluster, name, epoch, random, toWall = toVirtualWall }: NodeOptions): Membership | undefined {
+function membershipOf({
+  cluster,
+  name,
+  epoch,
+  random,
+  now,
+  storage,
+  toWall = toVirtualWall,
+}: NodeOptions): Membership | undefined {
   if (cluster === undefined) return undefined;
   validateClusterNodeName(name);
-  return { cluster, origin: joinOrigin(name, epoch ?? drawEpoch(random.fork('epoch'))), toWall };
+  return {
+    cluster,
+    origin: joinOrigin(name, epoch ?? drawEpoch(random.fork(`epoch at ${now}`))),
+    toWall,
+    startTime: toWall(now),
+    previousOrigin: storage?.restored.lastOwnOrigin,
+  };
 }
 
 function toVirtualWall(at: number): number {
@@ -797,6 +832,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
       memoryLimits(options.memory, options.settings),
       takesAnyOrder,
       listener,
+      this.membership && new EpochIndex(this),
     );
     const { originExpiry } = options.settings;
     if (options.cluster !== undefined && originExpiry > 0) this.rumors.startExpiry(this, originExpiry);
@@ -818,6 +854,33 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
 
   get wallTime(): number {
     return Math.floor(this.membership?.toWall(this.now) ?? 0);
+  }
+
+  get wallStartTime(): number {
+    return this.membership?.startTime ?? 0;
+  }
+
+  /** Returns the cluster fields of this node's next rumor, or undefined outside a cluster. */
+  clusterFieldsFor(text: string, request: PublishedRequest | undefined): ClusterFields | undefined {
+    const { membership } = this;
+    if (membership === undefined) return undefined;
+    const previous = text === '' ? undefined : this.takePreviousEpoch(membership);
+    return {
+      publishedAt: this.wallTime,
+      requestId: request?.requestId ?? '',
+      requestIndex: request?.index ?? 0,
+      previous,
+    };
+  }
+
+  /** Describes the epoch of the node's last message before the restart. Only the first call can return an epoch. */
+  private takePreviousEpoch(membership: Membership): PreviousEpoch | undefined {
+    const origin = membership.previousOrigin === undefined ? undefined : this.rumors.find(membership.previousOrigin);
+    membership.previousOrigin = undefined;
+    if (origin === undefined || origin.name === this.origin) return undefined;
+    const lastId = Math.max(origin.nextMessageId, origin.firstRetainedId) - 1;
+    const publishedAt = this.rumors.publishedAtOf(origin);
+    return lastId === 0 ? undefined : { epoch: epochOf(origin.name), lastId, publishedAt };
   }
 
   get context(): this {

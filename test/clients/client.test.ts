@@ -435,9 +435,9 @@ describe('Deduplicator', () => {
 
   test("Deduplicator drops rumors whose publisher's epoch had already ended when the watch started", () => {
     const seen = new Deduplicator();
-    seen.markSeen([{ origin: 'a', epoch: 2, lastId: 2 }]);
+    seen.markSeen([{ origin: 'a', epoch: '2', lastId: 2 }]);
     seen.startNewLog();
-    expect([1, 2, 3].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
+    expect(['1', '2', '3'].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
   });
 
   test('Deduplicator accepts every message that has no ID', () => {

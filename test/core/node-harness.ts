@@ -27,6 +27,7 @@ export interface NodeHarnessOptions {
   readonly memory?: number | undefined;
   readonly signing?: NodeOptions['signing'];
   readonly fileHost?: NodeOptions['fileHost'];
+  readonly epoch?: string | undefined;
   readonly storage?: OpenedLog;
 }
 
@@ -89,6 +90,7 @@ export class NodeHarness {
       outbox,
       simple: options.simple ?? false,
       cluster: options.cluster,
+      epoch: options.epoch,
       strategy: options.strategy,
       address: '10.0.0.1:5000',
       peers: options.peers ?? [],

@@ -7,6 +7,7 @@ import type { Digest } from '../../src/testbed/engines/digest.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import type { Datagram } from '../../src/testbed/engines/emulated/node-table.js';
 import type { NetworkObserver } from '../../src/testbed/engines/network-observer.js';
+import type { DiskBehavior } from '../../src/testbed/scenario/disk-behavior.js';
 import { type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import type { Links } from '../../src/testbed/scenario/topology/links.js';
 import { type CounterLabel, PacketCounters } from '../../src/wire/packet-counters.js';
@@ -16,6 +17,7 @@ export interface SimulatorOptions {
   readonly seed: number;
   readonly settings: Settings;
   readonly cluster?: string | undefined;
+  readonly disks?: DiskBehavior | undefined;
   readonly strategyFactory?: DisseminationFactory;
   /** Determines each datagram's delay or loss. By default, every datagram arrives instantly. */
   readonly linkRule?: LinkRule;
@@ -51,6 +53,7 @@ export class Simulator {
       seed,
       settings,
       cluster: options.cluster,
+      storage: options.disks,
       nodes: Array.from({ length: links.nodes }, (_, node) => ({ name: `n${node + 1}` })),
       behavior: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },
       strategy: strategyFactory && { name: 'tested', ...strategyFactory },

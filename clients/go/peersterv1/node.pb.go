@@ -634,9 +634,12 @@ type NodeMessage struct {
 	// The name of the node that accepted the message. Set only if the call addresses all nodes of a network with
 	// `peerster-node: *`.
 	Node string `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
-	// A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-	// uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
-	Epoch         *uint32 `protobuf:"varint,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	// The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
+	//
+	// In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+	// Outside a cluster, the field is set only if the node belongs to a NetworkService network. It is then a shorter
+	// decimal number that increases when the origin loses its state and reuses IDs.
+	Epoch         *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -748,11 +751,11 @@ func (x *NodeMessage) GetNode() string {
 	return ""
 }
 
-func (x *NodeMessage) GetEpoch() uint32 {
+func (x *NodeMessage) GetEpoch() string {
 	if x != nil && x.Epoch != nil {
 		return *x.Epoch
 	}
-	return 0
+	return ""
 }
 
 // An entry in a version vector, which summarizes the rumors that a node has from one origin.
@@ -763,9 +766,10 @@ type VersionVectorEntry struct {
 	// The highest ID up to which every rumor from the origin is present. A value of 0 means that the first rumor is
 	// missing.
 	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
-	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
-	// only if the node belongs to a NetworkService network.
-	Epoch         *uint32 `protobuf:"varint,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+	// per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
+	// entry refers to the origin's latest known epoch.
+	Epoch         *string `protobuf:"bytes,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -814,11 +818,11 @@ func (x *VersionVectorEntry) GetLastId() uint32 {
 	return 0
 }
 
-func (x *VersionVectorEntry) GetEpoch() uint32 {
+func (x *VersionVectorEntry) GetEpoch() string {
 	if x != nil && x.Epoch != nil {
 		return *x.Epoch
 	}
-	return 0
+	return ""
 }
 
 // Traffic counters for one packet type.
@@ -1364,8 +1368,8 @@ type ReplicationStall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the node that published the rumors.
 	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The epoch in which the rumors were published. Empty outside a cluster.
-	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The epoch in which the rumors were published. Set only in a cluster.
+	Epoch *string `protobuf:"bytes,2,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	// The gossip address (`ip:port`) of the peer that is furthest ahead.
 	Peer string `protobuf:"bytes,3,opt,name=peer,proto3" json:"peer,omitempty"`
 	// The highest ID that this node has reached. The node is waiting for the next ID.
@@ -1421,8 +1425,8 @@ func (x *ReplicationStall) GetOrigin() string {
 }
 
 func (x *ReplicationStall) GetEpoch() string {
-	if x != nil {
-		return x.Epoch
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return ""
 }
@@ -1591,7 +1595,8 @@ type SendMessageRequest struct {
 	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
 	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
 	// returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
-	// and persists them if it has a data directory.
+	// and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs returns a new
+	// rumor ID, but no node delivers the message twice within its last 65,536 messages.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
 	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
@@ -1677,7 +1682,9 @@ type SendMessageResponse struct {
 	// The ID that was assigned to the rumor. Always 0 for simple and private messages.
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages.
-	ResumeToken   string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	ResumeToken string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1729,6 +1736,13 @@ func (x *SendMessageResponse) GetId() uint32 {
 func (x *SendMessageResponse) GetResumeToken() string {
 	if x != nil {
 		return x.ResumeToken
+	}
+	return ""
+}
+
+func (x *SendMessageResponse) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return ""
 }
@@ -1819,7 +1833,9 @@ type BatchSendMessagesResponse struct {
 	// The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode.
 	LastId uint32 `protobuf:"varint,3,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages.
-	ResumeToken   string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	ResumeToken string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1878,6 +1894,13 @@ func (x *BatchSendMessagesResponse) GetLastId() uint32 {
 func (x *BatchSendMessagesResponse) GetResumeToken() string {
 	if x != nil {
 		return x.ResumeToken
+	}
+	return ""
+}
+
+func (x *BatchSendMessagesResponse) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return ""
 }
@@ -4874,8 +4897,10 @@ type TraceEvent struct {
 	SearchId uint32 `protobuf:"varint,18,opt,name=search_id,json=searchId,proto3" json:"search_id,omitempty"`
 	// The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED.
 	SearchEndReason SearchEndReason `protobuf:"varint,19,opt,name=search_end_reason,json=searchEndReason,proto3,enum=peerster.v1.SearchEndReason" json:"search_end_reason,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	Epoch         *string `protobuf:"bytes,40,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TraceEvent) Reset() {
@@ -5048,6 +5073,13 @@ func (x *TraceEvent) GetSearchEndReason() SearchEndReason {
 	return SearchEndReason_SEARCH_END_REASON_UNSPECIFIED
 }
 
+func (x *TraceEvent) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
+	}
+	return ""
+}
+
 // Request message for NodeService.Shutdown.
 type ShutdownRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5145,12 +5177,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fresume_token\x18\t \x01(\tR\vresumeToken\x12\x12\n" +
 	"\x04node\x18\n" +
 	" \x01(\tR\x04node\x12\x19\n" +
-	"\x05epoch\x18\v \x01(\rH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x05epoch\x18\v \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
 	"\x06_epoch\"j\n" +
 	"\x12VersionVectorEntry\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x17\n" +
 	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12\x19\n" +
-	"\x05epoch\x18\x03 \x01(\rH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x05epoch\x18\x03 \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
 	"\x06_epoch\"\x99\x01\n" +
 	"\vPacketCount\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1d\n" +
@@ -5194,17 +5226,18 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12.\n" +
 	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\x12\x18\n" +
 	"\acluster\x18\x14 \x01(\tR\acluster\x125\n" +
-	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\"\xfe\x01\n" +
+	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\"\x8d\x02\n" +
 	"\x10ReplicationStall\x12\x16\n" +
-	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x12\n" +
+	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x19\n" +
+	"\x05epoch\x18\x02 \x01(\tH\x00R\x05epoch\x88\x01\x01\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x17\n" +
 	"\alast_id\x18\x04 \x01(\rR\x06lastId\x12 \n" +
 	"\fpeer_last_id\x18\x05 \x01(\rR\n" +
 	"peerLastId\x125\n" +
 	"\bduration\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x14\n" +
 	"\x05cause\x18\a \x01(\tR\x05cause\x12 \n" +
-	"\vdescription\x18\b \x01(\tR\vdescription\"O\n" +
+	"\vdescription\x18\b \x01(\tR\vdescriptionB\b\n" +
+	"\x06_epoch\"O\n" +
 	"\aSigning\x12\x1d\n" +
 	"\n" +
 	"public_key\x18\x01 \x01(\tR\tpublicKey\x12%\n" +
@@ -5218,22 +5251,28 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
 	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
-	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"`\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x85\x01\n" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12!\n" +
-	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\"\xa7\x01\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\xa7\x01\n" +
 	"\x18BatchSendMessagesRequest\x12\x14\n" +
 	"\x05texts\x18\x01 \x03(\tR\x05texts\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12!\n" +
 	"\fmin_replicas\x18\x03 \x01(\rR\vminReplicas\x123\n" +
-	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x8a\x01\n" +
+	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xaf\x01\n" +
 	"\x19BatchSendMessagesResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x19\n" +
 	"\bfirst_id\x18\x02 \x01(\rR\afirstId\x12\x17\n" +
 	"\alast_id\x18\x03 \x01(\rR\x06lastId\x12!\n" +
-	"\fresume_token\x18\x04 \x01(\tR\vresumeToken\"y\n" +
+	"\fresume_token\x18\x04 \x01(\tR\vresumeToken\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"y\n" +
 	"\rMessageFilter\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
@@ -5403,7 +5442,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"subscribed\x12/\n" +
 	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12.\n" +
 	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCountB\t\n" +
-	"\apayload\"\xb2\x05\n" +
+	"\apayload\"\xd7\x05\n" +
 	"\n" +
 	"TraceEvent\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.peerster.v1.EventKindR\x04kind\x12.\n" +
@@ -5427,7 +5466,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05chunk\x18\x10 \x01(\x04R\x05chunk\x12.\n" +
 	"\x05found\x18\x11 \x01(\v2\x18.peerster.v1.SearchMatchR\x05found\x12\x1b\n" +
 	"\tsearch_id\x18\x12 \x01(\rR\bsearchId\x12H\n" +
-	"\x11search_end_reason\x18\x13 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x0fsearchEndReason\"\x11\n" +
+	"\x11search_end_reason\x18\x13 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x0fsearchEndReason\x12\x19\n" +
+	"\x05epoch\x18( \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\x11\n" +
 	"\x0fShutdownRequest\"\x12\n" +
 	"\x10ShutdownResponse*\x8c\x01\n" +
 	"\vMessageKind\x12\x1c\n" +
@@ -5724,6 +5765,9 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[10].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
@@ -5749,6 +5793,7 @@ func file_peerster_v1_node_proto_init() {
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 	}
+	file_peerster_v1_node_proto_msgTypes[66].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

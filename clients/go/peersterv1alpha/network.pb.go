@@ -6298,7 +6298,9 @@ type AcceptedEvent struct {
 	// The sequence number that the origin assigned to the rumor, starting at 1.
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself.
-	Sender        string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
+	Sender string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6350,6 +6352,13 @@ func (x *AcceptedEvent) GetId() uint32 {
 func (x *AcceptedEvent) GetSender() string {
 	if x != nil {
 		return x.Sender
+	}
+	return ""
+}
+
+func (x *AcceptedEvent) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return ""
 }
@@ -6645,7 +6654,9 @@ type RumorAtNode struct {
 	// Required. The ID of the rumor, starting at 1.
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Required. The name of the node that is expected to receive the rumor.
-	Node          string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	// Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6697,6 +6708,13 @@ func (x *RumorAtNode) GetId() uint32 {
 func (x *RumorAtNode) GetNode() string {
 	if x != nil {
 		return x.Node
+	}
+	return ""
+}
+
+func (x *RumorAtNode) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return ""
 }
@@ -7113,7 +7131,9 @@ type MissingRumors struct {
 	// The total number of running nodes that have the first missing rumor.
 	ReplicaCount uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
 	// Up to 10 reasons why the rumors have not arrived.
-	Obstacles     []*Obstacle `protobuf:"bytes,7,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	Obstacles []*Obstacle `protobuf:"bytes,7,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7195,6 +7215,13 @@ func (x *MissingRumors) GetObstacles() []*Obstacle {
 		return x.Obstacles
 	}
 	return nil
+}
+
+func (x *MissingRumors) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
+	}
+	return ""
 }
 
 // A reason why a node has not received a rumor yet.
@@ -7304,7 +7331,9 @@ type NetworkRumor struct {
 	// The network time at which the rumor was published. Unset if the publication was not observed.
 	PublishTime *durationpb.Duration `protobuf:"bytes,5,opt,name=publish_time,json=publishTime,proto3" json:"publish_time,omitempty"`
 	// The number of running nodes that have the rumor.
-	ReplicaCount  uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
+	ReplicaCount uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
+	// The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7379,6 +7408,13 @@ func (x *NetworkRumor) GetReplicaCount() uint32 {
 		return x.ReplicaCount
 	}
 	return 0
+}
+
+func (x *NetworkRumor) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
+	}
+	return ""
 }
 
 // Request message for NetworkService.ListRumors.
@@ -7512,7 +7548,9 @@ type GetRumorRequest struct {
 	// Optional. The maximum number of arrivals to return. The default and the maximum are both 10,000.
 	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned.
-	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch.
+	Epoch         *string `protobuf:"bytes,10,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7578,6 +7616,13 @@ func (x *GetRumorRequest) GetPageSize() int32 {
 func (x *GetRumorRequest) GetPageToken() string {
 	if x != nil {
 		return x.PageToken
+	}
+	return ""
+}
+
+func (x *GetRumorRequest) GetEpoch() string {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return ""
 }
@@ -9156,11 +9201,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x03 \x01(\rR\tsizeBytes\x12\x12\n" +
 	"\x04lost\x18\x04 \x01(\bR\x04lost\x12/\n" +
-	"\x05delay\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05delay\"O\n" +
+	"\x05delay\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05delay\"t\n" +
 	"\rAcceptedEvent\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x16\n" +
-	"\x06sender\x18\x03 \x01(\tR\x06sender\"/\n" +
+	"\x06sender\x18\x03 \x01(\tR\x06sender\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"/\n" +
 	"\tLinkEvent\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x0e\n" +
 	"\x02up\x18\x02 \x01(\bR\x02up\"4\n" +
@@ -9182,11 +9230,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x0edelivery_count\x18\x05 \x01(\x04R\rdeliveryCount\x12!\n" +
 	"\fchange_count\x18\x06 \x01(\x04R\vchangeCount\x12\"\n" +
 	"\rup_node_count\x18\a \x01(\rR\vupNodeCount\x12*\n" +
-	"\x11lost_packet_count\x18\b \x01(\x04R\x0flostPacketCount\"I\n" +
+	"\x11lost_packet_count\x18\b \x01(\x04R\x0flostPacketCount\"n\n" +
 	"\vRumorAtNode\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
-	"\x04node\x18\x03 \x01(\tR\x04node\"\xec\x01\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\xec\x01\n" +
 	"\x0eExplainRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x123\n" +
 	"\x05rumor\x18\x02 \x01(\v2\x1d.peerster.v1alpha.RumorAtNodeR\x05rumor\x12N\n" +
@@ -9216,7 +9267,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\rmissing_count\x18\x04 \x01(\x04R\fmissingCount\x12:\n" +
 	"\n" +
 	"deliveries\x18\x05 \x03(\v2\x1a.peerster.v1alpha.DeliveryR\n" +
-	"deliveries\"\xea\x01\n" +
+	"deliveries\"\x8f\x02\n" +
 	"\rMissingRumors\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x19\n" +
@@ -9224,21 +9275,27 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\alast_id\x18\x04 \x01(\rR\x06lastId\x12\x1a\n" +
 	"\breplicas\x18\x05 \x03(\tR\breplicas\x12#\n" +
 	"\rreplica_count\x18\x06 \x01(\rR\freplicaCount\x128\n" +
-	"\tobstacles\x18\a \x03(\v2\x1a.peerster.v1alpha.ObstacleR\tobstacles\"\x89\x02\n" +
+	"\tobstacles\x18\a \x03(\v2\x1a.peerster.v1alpha.ObstacleR\tobstacles\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\x89\x02\n" +
 	"\bObstacle\x122\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1e.peerster.v1alpha.ObstacleKindR\x04kind\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x121\n" +
 	"\x04link\x18\x03 \x01(\v2\x1d.peerster.v1alpha.NetworkLinkR\x04link\x12\x19\n" +
 	"\bfault_id\x18\x04 \x01(\tR\afaultId\x12\x12\n" +
 	"\x04loss\x18\x05 \x01(\x01R\x04loss\x12E\n" +
-	"\x11next_anti_entropy\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0fnextAntiEntropy\"\xc1\x01\n" +
+	"\x11next_anti_entropy\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0fnextAntiEntropy\"\xe6\x01\n" +
 	"\fNetworkRumor\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12<\n" +
 	"\fpublish_time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vpublishTime\x12#\n" +
-	"\rreplica_count\x18\x06 \x01(\rR\freplicaCount\"i\n" +
+	"\rreplica_count\x18\x06 \x01(\rR\freplicaCount\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"i\n" +
 	"\x11ListRumorsRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -9246,14 +9303,17 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"t\n" +
 	"\x12ListRumorsResponse\x126\n" +
 	"\x06rumors\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkRumorR\x06rumors\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8f\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb4\x01\n" +
 	"\x0fGetRumorRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\rR\x02id\x12\x1b\n" +
 	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x05 \x01(\tR\tpageToken\"\xac\x01\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x12\x19\n" +
+	"\x05epoch\x18\n" +
+	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\xac\x01\n" +
 	"\x10GetRumorResponse\x124\n" +
 	"\x05rumor\x18\x01 \x01(\v2\x1e.peerster.v1alpha.NetworkRumorR\x05rumor\x12:\n" +
 	"\barrivals\x18\x02 \x03(\v2\x1e.peerster.v1alpha.RumorArrivalR\barrivals\x12&\n" +
@@ -9882,6 +9942,11 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Fault)(nil),
 		(*NetworkEvent_Trace)(nil),
 	}
+	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[83].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[89].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[91].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[94].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -329,8 +329,14 @@ export class Node implements AsyncDisposable {
    * @param message - The result of {@link Node.send} on any node.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms).
    */
-  async awaitMessage(message: Pick<SendMessageResponse, 'origin' | 'id'>, options: WaitOptions = {}): Promise<void> {
-    await this.awaitRumors({ [message.origin]: message.id }, options);
+  async awaitMessage(
+    { origin, epoch, id }: Pick<SendMessageResponse, 'origin' | 'epoch' | 'id'>,
+    { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
+  ): Promise<void> {
+    await this.rpc.awaitRumors(
+      { versionVector: [{ origin, epoch, lastId: id }], timeout: toDuration(timeout) },
+      options,
+    );
   }
 
   /**

@@ -2,7 +2,10 @@
 // uses this module, so keep it free of run-time imports.
 import type { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
 
-/** Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`. */
+/**
+ * Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`. In
+ * a cluster, the IDs refer to the latest epoch that the node has seen. Use `awaitMessage` across restarts of an origin.
+ */
 export type VersionVector = Readonly<Record<string, number>>;
 
 /** Converts the API's entries to a version vector. */

@@ -2,6 +2,7 @@
 
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import {
   EVENT_KINDS,
@@ -72,7 +73,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   'search-ended': ({ search, reason }) => ({ searchId: search, searchEndReason: toSearchEndReason(reason) }),
   'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
   'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
-  gap: (event) => ({ origin: event.origin, gap: toGap(event) }),
+  gap: (event) => ({ ...splitOrigin(event.origin), gap: toGap(event) }),
   dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, sizeBytes: bytes }),
 };
 
@@ -88,7 +89,7 @@ export function toEventDetails(event: NodeEvent): Details {
 }
 
 export function toVersionVectorEntry({ identifier, nextId }: Want): VersionVectorEntry {
-  return { origin: identifier, lastId: Math.max(0, nextId - 1) };
+  return { ...splitOrigin(identifier), lastId: Math.max(0, nextId - 1) };
 }
 
 export function toSearchEndReason(reason: SearchEndReason): ApiEndReason {
@@ -100,5 +101,5 @@ export function toSearchMatch({ fileName, metahash, node, chunks, chunkCount }: 
 }
 
 function rumorDetails({ rumor: { origin, id, text } }: { rumor: Rumor }): Details {
-  return { origin, id, text };
+  return { ...splitOrigin(origin), id, text };
 }

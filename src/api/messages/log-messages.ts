@@ -2,6 +2,7 @@
 
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { nodeNameOf, splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { gapOf, type LogEntry, type LogEntryKind, type SkippedRange } from '../../core/rumors/log.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
@@ -20,19 +21,20 @@ const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
  * @param position Zero-based position of the entry in the log.
  * @param wallTime Converts a time on the node's clock to milliseconds since the Unix epoch.
  * @param resumeToken Token that resumes reading after this entry.
- * @param epoch Epoch of the rumor's ID, if known.
+ * @param epoch Epoch of the rumor's ID outside a cluster, if known.
  */
 export function toMessage(
   entry: LogEntry,
   position: number,
   wallTime: (at: number) => number,
   resumeToken: string,
-  epoch?: number,
+  epoch?: string,
 ): NodeMessage {
   const gap = gapOf(entry);
   return {
     kind: KINDS[entry.kind],
-    origin: entry.origin,
+    epoch,
+    ...splitOrigin(entry.origin),
     id: entry.id,
     text: gap === undefined ? entry.text : '',
     gap: gap && toGap(gap),
@@ -42,7 +44,6 @@ export function toMessage(
     destination: entry.destination ?? '',
     resumeToken,
     node: '',
-    epoch,
   };
 }
 
@@ -86,7 +87,7 @@ export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
 
 export function matchesFilter(entry: LogEntry, { kind, origin, conversation }: EntryFilter): boolean {
   if (kind !== undefined && entry.kind !== kind && !(kind === 'rumor' && entry.kind === 'gap')) return false;
-  if (origin !== undefined && entry.origin !== origin) return false;
+  if (entry.isRetry === true || (origin !== undefined && nodeNameOf(entry.origin) !== origin)) return false;
   return conversation === undefined || entry.origin === conversation || entry.destination === conversation;
 }
 

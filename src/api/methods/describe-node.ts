@@ -18,6 +18,7 @@ import {
   SyncMode,
 } from '../../gen/peerster/v1/node.js';
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
+import { listVersionVector } from '../../node/control/version-vector.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import { stringToEnum } from '../messages/enums.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
@@ -63,8 +64,10 @@ function describeStorage(storage: StorageControl | undefined): NodeStorage | und
 }
 
 export function getVersionVector({ control, epochOf }: ReadonlyServiceContext): GetVersionVectorResponse {
-  const origins = control.query((node) => node.vector()).map(toVersionVectorEntry);
-  return { versionVector: origins.map((each) => ({ ...each, epoch: epochOf?.(each.origin, each.lastId) })) };
+  const origins = control.query(listVersionVector).map(toVersionVectorEntry);
+  return {
+    versionVector: origins.map((each) => ({ ...each, epoch: each.epoch ?? epochOf?.(each.origin, each.lastId) })),
+  };
 }
 
 export function describeSettings(settings: Settings): Setting[] {

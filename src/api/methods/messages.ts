@@ -2,8 +2,10 @@
 //
 // A watcher's only state is its position in the log. Nothing is buffered per watcher, so a slow client falls behind
 // without using memory, and fails with RESUME_TOKEN_EXPIRED once the log has discarded its position.
+
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
+import { isEpoch } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageLog } from '../../core/rumors/log.js';
@@ -23,6 +25,7 @@ import {
   type WaitOptions,
 } from '../../node/control/change-notifier.js';
 import type { NodeClock } from '../../node/control/node-control.js';
+import { resolveOrigin } from '../../node/control/version-vector.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { textSize } from '../../wire/protobuf.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
@@ -257,11 +260,13 @@ function readNextResponse(
  */
 export const awaitRumors: NodeHandler<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
   checkVector(request.versionVector);
-  const vector = request.versionVector.map(({ origin, lastId }) => [origin, lastId + 1] as const);
+  const vector = request.versionVector;
   await awaitVersionVector(context.control, context.notifier, vector, toWaitOptions(request, call));
   return {
     versionVector: context.control.query((node) =>
-      vector.map(([origin]) => toVersionVectorEntry({ identifier: origin, nextId: node.nextId(origin) })),
+      vector
+        .map((each) => resolveOrigin(node, each))
+        .map((origin) => toVersionVectorEntry({ identifier: origin, nextId: node.nextId(origin) })),
     ),
   };
 };
@@ -282,7 +287,9 @@ export function toWaitOptions(
 }
 
 function checkVector(origins: readonly VersionVectorEntry[]): void {
-  for (const { origin, lastId } of origins) {
+  for (const { origin, epoch = '', lastId } of origins) {
+    if (!isEpoch(epoch) && !/^\d{0,10}$/.test(epoch))
+      throw invalidRequest(`invalid epoch "${epoch.slice(0, 40)}": must be the epoch of a message, or unset`);
     if (origin === '')
       throw invalidRequest(
         'every version_vector entry requires an origin (the name of the node whose rumors to wait for)',

@@ -9,6 +9,7 @@ import { rangeDigest } from '../../core/delivery/receipt-issuer.js';
 import type { ReplicaRequest } from '../../core/delivery/replica-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node, PositionedEntry } from '../../core/node.js';
+import { formatOrigin, joinOrigin, splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
@@ -53,11 +54,11 @@ export class MessageSender {
   ) {
     const origin = context.control.info.name;
     for (const stored of context.control.storage?.responses() ?? []) {
-      const { requestId, id, position, index, count } = stored;
+      const { requestId, id, position, index, count, epoch } = stored;
       // Build each response lazily, because there may be thousands and each may require a disk read.
       this.responses.restore(requestId, stored.fingerprint, async () => {
         if (index + 1 < count) throw interruptedBatchError(index + 1, count);
-        return { origin, id, resumeToken: resumeTokenAfter(context, id, position) };
+        return { ...splitOrigin(joinOrigin(origin, epoch)), id, resumeToken: resumeTokenAfter(context, id, position) };
       });
     }
   }
@@ -73,8 +74,8 @@ export class MessageSender {
   /** Publishes all messages of a batch or none. Throws the errors of `send`, except for NO_ROUTE. */
   async sendBatch(request: BatchSendMessagesRequest, call: CallContext): Promise<BatchSendMessagesResponse> {
     validateBatch(request.texts);
-    const { origin, id, resumeToken } = await this.submit({ ...request, destination: '' }, call);
-    return { origin, firstId: id === 0 ? 0 : id - request.texts.length + 1, lastId: id, resumeToken };
+    const { id, ...response } = await this.submit({ ...request, destination: '' }, call);
+    return { ...response, firstId: id === 0 ? 0 : id - request.texts.length + 1, lastId: id };
   }
 
   /** Publishes a request and returns the response for its last message. */
@@ -153,7 +154,9 @@ export class MessageSender {
       const text = texts[index] as string;
       if (index === 0 && !node.simple) checkRemainingIds(node, texts.length);
       const publish = (): PositionedEntry =>
-        destination === '' ? node.publish(text) : node.services.sendPrivate(text, destination);
+        destination === ''
+          ? node.publish(text, request && { requestId: request.requestId, index })
+          : node.services.sendPrivate(text, destination);
       if (storage === undefined || request === undefined) return publish();
       return storage.withRequest({ ...request, index, count: texts.length }, publish);
     };
@@ -164,7 +167,7 @@ export class MessageSender {
       : control.command((node) => texts.map((_, index) => publishAt(node, index)));
     const { entry, position } = published.at(-1) as PositionedEntry;
     this.onPublish(submission);
-    const response = { origin: entry.origin, id: entry.id, resumeToken: resumeTokenAt(position + 1) };
+    const response = { ...splitOrigin(entry.origin), id: entry.id, resumeToken: resumeTokenAt(position + 1) };
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return respondOnceSaved().catch((error: unknown) => {
@@ -197,9 +200,9 @@ function validateBatch(texts: readonly string[]): void {
 /** Throws IDS_EXHAUSTED if the node has fewer than `count` rumor IDs left. The core checks a single message itself. */
 function checkRemainingIds(node: Node, count: number): void {
   if (count === 1) return;
-  const remaining = Math.max(0, LIMITS.maxRumorId + 1 - node.nextId(node.name));
+  const remaining = Math.max(0, LIMITS.maxRumorId + 1 - node.nextId(node.origin));
   if (count <= remaining) return;
-  const message = `origin "${node.name}" would run out of rumor IDs; restart the node with a different name`;
+  const message = `origin "${formatOrigin(node.origin)}" would run out of rumor IDs; restart the node with a different name`;
   throw withIndex(limitError('IDS_EXHAUSTED', 'maxRumorId', message), remaining);
 }
 

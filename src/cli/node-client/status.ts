@@ -138,8 +138,10 @@ function formatPeers({ peerCount, peersByReachability: counts }: NodeStatus): st
 }
 
 function formatVersionVector(entries: readonly VersionVectorEntry[]): string {
-  const rows = entries.slice(0, MAX_SHOWN_ORIGINS).map(({ origin, lastId }) => [origin, String(lastId)]);
-  const omitted = entries.length - rows.length;
+  // In a cluster, an origin has one entry per epoch. The latest epoch comes last and replaces the others here.
+  const lastIds = new Map(entries.map(({ origin, lastId }) => [origin, String(lastId)]));
+  const rows = [...lastIds].slice(0, MAX_SHOWN_ORIGINS);
+  const omitted = lastIds.size - rows.length;
   const note = omitted > 0 ? `... and ${formatNumber(omitted)} more; use --json to list all origins\n` : '';
   return formatSection(['ORIGIN', 'LAST ID'], rows) + note;
 }
@@ -147,7 +149,7 @@ function formatVersionVector(entries: readonly VersionVectorEntry[]): string {
 /** Formats the stalled origins as a table, followed by an explanation of each cause. */
 function formatStalls({ stalls }: NodeInfo): string {
   const shown = stalls.slice(0, MAX_SHOWN_ORIGINS);
-  const rows = shown.map(({ origin, epoch, peer, lastId, peerLastId, duration, cause }) => [
+  const rows = shown.map(({ origin, epoch = '', peer, lastId, peerLastId, duration, cause }) => [
     formatOrigin(joinOrigin(origin, epoch)),
     peer,
     String(lastId),

@@ -13,6 +13,8 @@ export interface NodeComponents {
   readonly cluster: string | undefined;
   /** Current time in Unix milliseconds. Only nodes in a cluster have a wall clock. The value is 0 for other nodes. */
   readonly wallTime: number;
+  /** The value of `wallTime` when the node started. */
+  readonly wallStartTime: number;
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;

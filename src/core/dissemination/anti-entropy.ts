@@ -69,7 +69,9 @@ export class AntiEntropy implements Timer {
     if (peers.sendBudgetFor(peer) < MAX_PROBE_BYTES) return;
     const lost = rumors.pickOriginsToRepair();
     const supportsPartial = peers.hasCapability(peer, Capability.bundles);
-    if (supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.node.reconciliation.start(peer);
+    // Each restart in a cluster adds an entry to the vector. A fingerprint keeps the idle traffic constant.
+    const hasRestarts = rumors.epochs !== undefined && rumors.origins.length > rumors.epochs.nodeCount;
+    if (supportsPartial && (hasRestarts || !vector.fits(MAX_SMALL_VECTOR_BYTES))) this.node.reconciliation.start(peer);
     else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
     if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfSilent(peer);
     if (lost.length === 0) return;

@@ -44,6 +44,10 @@ export class StrategyContextView implements StrategyContext {
     return this.parts.context.name;
   }
 
+  get origin(): string {
+    return this.parts.context.origin;
+  }
+
   get address(): string {
     return this.parts.connections?.address ?? this.name;
   }

@@ -10,17 +10,22 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
-import type { DropReason } from '../protocol/events.js';
+import { nodeNameOf } from '../protocol/epoch.js';
+import type { DropReason, GapReason } from '../protocol/events.js';
 import { hasSignature, type Rumor, rumor } from '../protocol/packet.js';
+import type { Origin } from '../rumors/origin.js';
 import type { ReceiveResult } from '../rumors/rumor-store.js';
 import { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import type { RumorSigner } from '../rumors/signatures.js';
 import { RoutingTable } from '../unicast/routing-table.js';
+import { EpochOrder } from './epoch-order.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
 export class RumorReceiver {
   readonly routes: RoutingTable;
+  /** Created when the first message arrives that names a previous epoch. */
+  epochOrder: EpochOrder | undefined;
   readonly signedRumors: RumorVerifier | undefined;
   private nameConflictDetector: NameConflictDetector | undefined;
   /**
@@ -48,7 +53,34 @@ export class RumorReceiver {
     }
     if (this.signedRumors === undefined && hasSignature(received)) this.recordSignature(received, from);
     const unchecked = this.signedRumors === undefined ? received : this.signedRumors.receive(received, from);
-    if (unchecked !== undefined) this.handle(unchecked, from);
+    if (unchecked !== undefined && !this.hold(unchecked, from)) this.handle(unchecked, from);
+  }
+
+  /** Holds the first message of an epoch while the previous epoch is incomplete. Returns whether the rumor is held. */
+  hold(rumor: Rumor, from: Peer): boolean {
+    if (rumor.cluster?.previous === undefined || this.parts.cluster === undefined) return false;
+    this.epochOrder ??= new EpochOrder(this.parts, this);
+    if (!this.epochOrder.hold(rumor, from)) return false;
+    const { outbox } = this.parts.context;
+    if (outbox.wants('rumor')) outbox.emit({ kind: 'rumor', rumor, from, isNew: false });
+    this.node.strategy.onKnown(rumor, from);
+    return true;
+  }
+
+  /** Processes a message that was held. */
+  resume(held: Rumor, from: Peer): void {
+    const unchecked = this.signedRumors === undefined ? held : this.signedRumors.receive(held, from);
+    if (unchecked === undefined) this.verifyPending();
+    else this.handle(unchecked, from);
+  }
+
+  /** Skips the unavailable end of a previous epoch. Returns false if the origin table has no room for the epoch. */
+  skip(name: string, nextId: number, from: Peer): boolean {
+    const origin = this.parts.rumors.getOrAddOrigin(name, from);
+    if (origin === undefined) return false;
+    this.signer?.chains.detach(name);
+    this.node.skipOrigin(origin, nextId, 'unavailable', from);
+    return true;
   }
 
   /**
@@ -203,11 +235,20 @@ export class RumorReceiver {
    */
   private checkOwnName(rumor: Rumor, from: Peer, isCollision: boolean): void {
     const { sequenceRecovery } = this.node;
+    if (this.parts.cluster !== undefined) return this.checkOwnNameInCluster(rumor, from);
     if (rumor.origin !== this.parts.context.origin) return;
     if (isCollision) this.parts.rumors.log.durable?.onConflict();
     if (isCollision) sequenceRecovery?.onConflict(rumor.id);
     else sequenceRecovery?.onOwnRumorReceived(rumor.id);
     this.detectNameConflict(rumor, from);
+  }
+
+  /** Reports a name conflict if another epoch of this node's name has published since this node started. */
+  private checkOwnNameInCluster(rumor: Rumor, from: Peer): void {
+    const { name, origin, outbox } = this.parts.context;
+    if (nodeNameOf(rumor.origin) !== name) return;
+    const isConcurrent = rumor.origin === origin || (rumor.cluster?.publishedAt ?? 0) > this.parts.wallStartTime;
+    if (isConcurrent && outbox.wants('name-conflict')) outbox.emit({ kind: 'name-conflict', rumor, from });
   }
 
   private detectNameConflict(rumor: Rumor, from: Peer): void {
@@ -219,6 +260,7 @@ export class RumorReceiver {
 /** The parts of `Node` that `RumorReceiver` uses. */
 interface RumorReceiverHost {
   readonly strategy: Dissemination;
+  readonly skipOrigin: (origin: Origin, nextId: number, reason: GapReason, from: Peer) => void;
   readonly sequenceRecovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
   readonly firstStatusAt: number | undefined;

@@ -32,8 +32,22 @@ export function epochOf(origin: string): string {
 }
 
 /** Returns an origin in the form in which the API reports it. */
-export function splitOrigin(origin: string): { origin: string; epoch: string } {
-  return { origin: nodeNameOf(origin), epoch: epochOf(origin) };
+export function splitOrigin(origin: string): { origin: string; epoch?: string } {
+  return hasEpoch(origin) ? { origin: nodeNameOf(origin), epoch: epochOf(origin) } : { origin };
+}
+
+/**
+ * Reverses `splitOrigin`. An epoch that a network server has assigned outside a cluster is ignored, because it is not
+ * part of the origin.
+ */
+export function originOf({
+  origin,
+  epoch = '',
+}: {
+  readonly origin: string;
+  readonly epoch?: string | undefined;
+}): string {
+  return isEpoch(epoch) ? joinOrigin(origin, epoch) : origin;
 }
 
 /** Formats an origin for diagnostics, as `name` or `name@epoch`. */

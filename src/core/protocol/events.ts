@@ -34,6 +34,7 @@ export const DROP_REASONS = [
   'expired',
   'wrong-cluster',
   'bad-fragment',
+  'bad-epoch',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 

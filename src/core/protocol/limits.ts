@@ -192,6 +192,13 @@ export const LIMITS = {
    * about 1 MB.
    */
   requestIdLength: 128,
+  /**
+   * Number of log entries within which a node in a cluster recognizes a retried request and does not deliver its
+   * message again. The entry of the first attempt must also still be in the log.
+   */
+  retryWindow: 65_536,
+  /** Maximum number of epochs whose first message waits for the previous epoch. Peers resend a discarded message. */
+  heldEpochs: 256,
   /** Maximum number of messages in one page of ListMessages. */
   pageMessages: 1_000,
   /**

@@ -56,7 +56,6 @@ export interface ClusterFields {
 
 /** The epoch in which a node last published before it restarted, according to the node's disk. */
 export interface PreviousEpoch {
-  /** The epoch, or an empty string if the node was not in a cluster. */
   readonly epoch: string;
   /** ID of the epoch's last message. */
   readonly lastId: number;

@@ -1,5 +1,6 @@
 // Stateless validation of received packets and of the messages that clients send.
 
+import { epochOf, hasMalformedEpoch, isEpoch } from './epoch.js';
 import { limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
@@ -11,6 +12,7 @@ import {
   type Packet,
   type RangeFingerprint,
   type Receipt,
+  type Rumor,
   rumor,
 } from './packet.js';
 import { utf8Length } from './utf8.js';
@@ -47,6 +49,18 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'strategyMessage':
       return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
+}
+
+/** Returns whether a rumor's epoch and cluster fields, if it has any, are well-formed. */
+export function hasValidEpoch({ origin, text, cluster }: Rumor): boolean {
+  if (hasMalformedEpoch(origin)) return false;
+  if (cluster === undefined) return true;
+  const { requestId, previous } = cluster;
+  if (requestId.length > LIMITS.requestIdLength) return false;
+  if (previous === undefined) return true;
+  const { epoch, lastId } = previous;
+  const isEarlierEpoch = isEpoch(epoch) && epoch !== epochOf(origin);
+  return isEarlierEpoch && text !== '' && lastId >= 1 && lastId <= LIMITS.maxRumorId;
 }
 
 /**

@@ -204,6 +204,8 @@ export interface LogEntry {
   readonly at: number;
   /** The rumor's cluster fields. The property is absent outside a cluster, which saves memory. */
   readonly cluster?: ClusterFields | undefined;
+  /** True if the message repeats a request that is already in the log. Clients never see such an entry. */
+  readonly isRetry?: boolean | undefined;
 }
 
 /** A log entry together with its position in the log. */
@@ -342,6 +344,8 @@ export interface RestoredState {
    * restored from an old backup.
    */
   readonly nextOwnId?: number | undefined;
+  /** The origin under which this node published its last message, if the node was in a cluster. */
+  readonly lastOwnOrigin?: string | undefined;
   /** Whether the newest messages may be missing from the log, for example because the log is a copy. */
   readonly mayHaveLostData?: boolean;
   readonly losses?: DataLossScope | undefined;

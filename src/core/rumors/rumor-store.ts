@@ -19,6 +19,7 @@ import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import { type ClusterFields, hasSignature, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
+import type { EpochIndex } from './epoch-index.js';
 import {
   type DataLossScope,
   type DurableLog,
@@ -30,6 +31,7 @@ import {
 import { Origin } from './origin.js';
 import { OriginExpiry } from './origin-expiry.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
+import { RetryFilter } from './retry-filter.js';
 import { Tombstones } from './tombstones.js';
 
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
@@ -57,6 +59,7 @@ export class RumorStore {
    */
   private earlyBytes = 0;
   private messageLog: MessageLog | undefined;
+  private retries: RetryFilter | undefined;
   private sortedCache: readonly Origin[] | undefined;
   /** Number of origins that were first learned from a discovered peer. */
   countByDiscoveredPeers = 0;
@@ -73,12 +76,24 @@ export class RumorStore {
     /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
     readonly spreadsOutOfOrder: boolean,
     readonly listener: OriginListener,
+    /** The origins by node name, or undefined outside a cluster. */
+    readonly epochs?: EpochIndex,
   ) {}
 
   find(name: string): Origin | undefined {
     if (this.byName !== undefined) return this.byName.get(name);
     for (const origin of this.origins) if (origin.name === name) return origin;
     return undefined;
+  }
+
+  /** Returns the origin under which the named node has published most recently. */
+  findLatest(name: string): Origin | undefined {
+    return this.epochs === undefined ? this.find(name) : this.epochs.findLatest(name);
+  }
+
+  /** Returns the publication time of an origin's newest rumor in Unix milliseconds, or 0 if it is unknown. */
+  publishedAtOf(origin: Origin): number {
+    return this.expiry?.publishedAt(origin) ?? origin.lastMessage?.cluster?.publishedAt ?? 0;
   }
 
   /** The origins sorted by name, in UTF-16 code unit order. */
@@ -97,6 +112,7 @@ export class RumorStore {
   restore(restored: RestoredState, durable: DurableLog): void {
     const { entries, losses } = restored;
     this.restoreOrigins(restored);
+    for (const origin of this.origins) this.epochs?.update(origin, this.publishedAtOf(origin));
     this.losses = losses;
     for (const origin of this.origins)
       if (losses === 'all' || (losses === 'own' && origin.name === this.context.origin)) origin.markLost();
@@ -254,6 +270,7 @@ export class RumorStore {
     origin.archive = this.messageLog?.durable?.archive;
     this.origins = append(this.origins, origin);
     this.expiry?.onAdded(origin);
+    this.epochs?.add(origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > MAX_LINEAR_SEARCH_ORIGINS)
       this.byName = new Map(this.origins.map((each) => [each.name, each]));
@@ -277,6 +294,7 @@ export class RumorStore {
       (this.freeSlots ??= []).push(slot);
       this.earlyBytes -= origin.earlyBytes;
       this.expiry?.onRemoved(origin);
+      this.epochs?.remove(origin);
       this.addTombstone(name, nextId, origin.hasMessages ? this.log.next : 0);
       if (introducedBy !== undefined && !this.peers.isTrusted(introducedBy))
         this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
@@ -491,6 +509,7 @@ export class RumorStore {
   private accept(origin: Origin, rumor: Rumor, from: Peer | undefined): void {
     origin.append(rumor);
     this.expiry?.record(origin, rumor.cluster?.publishedAt);
+    this.epochs?.update(origin, rumor.cluster?.publishedAt, rumor.cluster?.previous);
     this.version++;
     if (rumor.text !== '') this.record(rumor, from);
     else if (origin.name === this.context.origin)
@@ -498,7 +517,14 @@ export class RumorStore {
   }
 
   private record(rumor: Rumor, from: Peer | undefined): void {
-    this.log.append(this.entryOf(rumor, from), rumor.raw);
+    const entry = this.entryOf(rumor, from);
+    this.log.append(this.isRetry(entry) ? { ...entry, isRetry: true } : entry, rumor.raw);
+  }
+
+  private isRetry(entry: LogEntry): boolean {
+    if (this.epochs === undefined || !entry.cluster?.requestId) return false;
+    this.retries ??= new RetryFilter(this.log, this.context.random.fork('retries').next());
+    return this.retries.add(entry);
   }
 
   private entryOf({ origin, id, text, cluster }: Rumor, receivedFrom: Peer | undefined): LogEntry {

@@ -8,6 +8,7 @@
 // can verify it too.
 
 import { bytesEqual } from '../hashing/hash.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
@@ -26,6 +27,8 @@ interface Arrival {
 interface RumorHandler {
   /** Processes a verified rumor in the same way as a rumor that needs no signature. */
   handle(rumor: Rumor, from: Peer): void;
+  /** Holds a verified rumor if it must wait for its origin's previous epoch. Returns whether the rumor is held. */
+  hold(rumor: Rumor, from: Peer): boolean;
   refuse(rumor: Rumor, from: Peer, reason: DropReason): void;
 }
 
@@ -67,11 +70,12 @@ export class RumorVerifier {
     return undefined;
   }
 
-  /** Returns whether this node has accepted rumors of an origin for which it has no key. */
+  /** Returns whether the node of an origin that is not bound to a key has published a rumor, in any epoch. */
   private hasUnsignedRumors(name: string): boolean {
-    const origin = this.rumors.find(name);
     // Only a route remains of evicted messages and of a reference node's route rumors. A gap alone proves nothing.
-    return origin !== undefined && (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined);
+    for (const origin of this.rumors.epochs?.originsOf(nodeNameOf(name)) ?? [this.rumors.find(name)])
+      if (origin !== undefined && (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined)) return true;
+    return false;
   }
 
   get hasPending(): boolean {
@@ -198,6 +202,9 @@ export class RumorVerifier {
     if (first === undefined) return;
     if (first.signature !== undefined && this.chains.contradicts(first.rumor.origin, first.signature))
       series.forEach((each) => this.refuse(each, 'forked'));
+    // The rumors that follow a held rumor are out of order, so the handler only buffers them.
+    else if (this.handler.hold(first.rumor, first.from))
+      for (const { rumor, from } of series.slice(1)) this.handler.handle(rumor, from);
     else series.forEach((each) => this.accept(each));
   }
 

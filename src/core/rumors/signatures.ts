@@ -9,6 +9,7 @@
 // Unless the user provides a list of keys, a name is bound to the first key that is seen with it (trust on first use).
 
 import { bytesEqual } from '../hashing/hash.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import type { Rumor } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { RestoredOrigin } from './log.js';
@@ -170,6 +171,8 @@ interface Chain {
  */
 export class SignatureChains {
   private readonly chains = new Map<string, Chain>();
+  /** The keys of cluster nodes by node name. Each epoch has its own chain, but all epochs of a node share one key. */
+  private readonly nodeKeys = new Map<string, { readonly key: Uint8Array; chainCount: number }>();
 
   constructor(private readonly options: SigningOptions) {}
 
@@ -180,13 +183,33 @@ export class SignatureChains {
 
   /** Returns whether unsigned rumors from this origin must be rejected. */
   mustBeSigned(name: string): boolean {
-    return this.options.keys !== undefined || this.chains.has(name);
+    return this.options.keys !== undefined || this.boundKeyOf(name) !== undefined;
   }
 
   /** Returns whether `key` may sign the rumors of this origin. */
   isKeyOf(name: string, key: Uint8Array): boolean {
-    const known = this.chains.get(name)?.key ?? this.options.keys?.get(name);
+    const known = this.boundKeyOf(name) ?? this.options.keys?.get(nodeNameOf(name));
     return known === undefined ? this.options.keys === undefined : bytesEqual(known, key);
+  }
+
+  private boundKeyOf(origin: string): Uint8Array | undefined {
+    const name = nodeNameOf(origin);
+    return (this.chains.get(origin) ?? this.nodeKeys.get(name) ?? this.chains.get(name))?.key;
+  }
+
+  /** Counts a new chain toward the key of its node. */
+  private bindNodeKey(origin: string, key: Uint8Array): void {
+    const name = nodeNameOf(origin);
+    if (name === origin || this.chains.has(origin)) return;
+    const known = this.nodeKeys.get(name);
+    if (known === undefined) this.nodeKeys.set(name, { key: key.slice(), chainCount: 1 });
+    else known.chainCount++;
+  }
+
+  /** Detaches an origin's chain from its last rumor after a gap, so that any validly signed rumor may follow. */
+  detach(name: string): void {
+    const chain = this.chains.get(name);
+    if (chain !== undefined) Object.assign(chain, { runId: -1, next: undefined });
   }
 
   /** Returns the public key that an origin signs with, or undefined if no key has been recorded. */
@@ -205,6 +228,7 @@ export class SignatureChains {
    */
   restore({ name, key, nextId, nextHash }: RestoredOrigin, lastMessage: Rumor | undefined): void {
     if (key === undefined || this.chains.has(name) || !this.isKeyOf(name, key)) return;
+    this.bindNodeKey(name, key);
     const lastId = nextHash === undefined ? 0 : nextId - 1;
     this.chains.set(name, {
       key,
@@ -235,6 +259,7 @@ export class SignatureChains {
    * Records an origin's public key and starts tracking its hash chain. Does nothing if a key has already been recorded.
    */
   bind(name: string, key: Uint8Array, runId: number): void {
+    this.bindNodeKey(name, key);
     if (!this.chains.has(name))
       this.chains.set(name, {
         key: key.slice(),
@@ -249,7 +274,9 @@ export class SignatureChains {
 
   /** Forgets an origin's public key and hash chain. */
   remove(name: string): void {
-    this.chains.delete(name);
+    const nodeName = nodeNameOf(name);
+    const nodeKey = this.chains.delete(name) && nodeName !== name ? this.nodeKeys.get(nodeName) : undefined;
+    if (nodeKey !== undefined && --nodeKey.chainCount === 0) this.nodeKeys.delete(nodeName);
   }
 
   /** Rebuilds the head of an origin's hash chain from the stored rumors. */

@@ -16,6 +16,7 @@
 
 import { setBounded } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import { findEquivalentName } from '../protocol/names.js';
 import type { Rumor } from '../protocol/packet.js';
@@ -36,7 +37,9 @@ interface RoutingEntry {
 }
 
 interface RoutingEntries {
-  find(name: string): RoutingEntry | undefined;
+  find(origin: string): RoutingEntry | undefined;
+  /** Returns the entry of a node's latest epoch, which determines the route to the node. */
+  findLatest(name: string): RoutingEntry | undefined;
   readonly origins: readonly RoutingEntry[];
 }
 
@@ -137,9 +140,11 @@ export class RoutingTable {
   list(): readonly Route[] {
     const routes: Route[] = [];
     const isByRumor = (name: string) => this.pathTo(name) === 0 && this.nextHopByRumor(name) !== undefined;
-    for (const { name, freshness } of this.entries.origins)
-      if (isByRumor(name))
-        routes.push({ destination: name, nextHop: this.nextHop(name) as Peer, id: Math.ceil(freshness / 2) });
+    for (const entry of this.entries.origins) {
+      const name = nodeNameOf(entry.name);
+      if (this.entries.findLatest(name) === entry && isByRumor(name))
+        routes.push({ destination: name, nextHop: this.nextHop(name) as Peer, id: Math.ceil(entry.freshness / 2) });
+    }
     for (const destination of new Set([
       ...(this.returnRoutes?.destinations ?? []),
       ...(this.discovered?.keys() ?? []),
@@ -151,15 +156,19 @@ export class RoutingTable {
   }
 
   private nextHopByRumor(destination: string): Peer | undefined {
-    const nextHop = this.entries.find(destination)?.nextHop;
+    if (destination === this.context.name) return undefined;
+    const nextHop = this.entries.findLatest(destination)?.nextHop;
     return nextHop !== undefined && this.neighbors.has(nextHop) ? nextHop : undefined;
   }
 
   private put(entry: RoutingEntry, rumor: Rumor, from: Peer, freshness: number): void {
-    if (freshness <= entry.freshness || entry.name === this.context.name) return;
+    if (freshness <= entry.freshness) return;
+    const destination = nodeNameOf(entry.name);
+    if (destination === this.context.name) return;
     entry.nextHop = from;
     entry.freshness = freshness;
-    this.forgetDiscovered(entry.name);
+    if (this.entries.findLatest(destination) !== entry) return;
+    this.forgetDiscovered(destination);
     if (this.context.outbox.wants('route')) this.context.outbox.emit({ kind: 'route', rumor, nextHop: from });
   }
 }

@@ -92,6 +92,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   D: 'dialects',
   X: 'extensions',
   N: 'clusters',
+  T: 'epochs and expiry',
   U: 'datagram size',
   P: 'peers',
   S: 'simple mode',

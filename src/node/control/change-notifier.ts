@@ -6,6 +6,7 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import { textSize } from '../../wire/protobuf.js';
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
+import { type RequestedRumors, resolveOrigin } from './version-vector.js';
 
 /**
  * Suspends a call until the node changes, the call is canceled or the server shuts down. The caller must check its
@@ -113,24 +114,27 @@ export interface WaitOptions {
 /**
  * Waits until the node has every rumor that a version vector covers.
  *
- * @param vector Pairs of an origin and the first rumor ID that is not required.
  * @throws TIMED_OUT, CLOSED, WRITE_FAILED, or the abort reason of the signal.
  */
 export async function awaitVersionVector(
   control: ReadonlyNodeControl,
   notifier: ChangeNotifier,
-  vector: readonly (readonly [origin: string, nextId: number])[],
+  vector: readonly RequestedRumors[],
   wait: WaitOptions,
 ): Promise<void> {
   let missing = vector;
   const hasAllRumors = (): boolean => {
-    missing = control.query((node) => missing.filter(([origin, nextId]) => node.nextId(origin) < nextId));
+    missing = control.query((node) => missing.filter((each) => node.nextId(resolveOrigin(node, each)) <= each.lastId));
     return missing.length === 0;
   };
   if (!(await awaitChange(control, notifier, hasAllRumors, wait)))
     throw missingRumorsError(
       control.query((node) =>
-        missing.map(([origin, nextId]) => ({ origin, firstId: node.nextId(origin), lastId: nextId - 1 })),
+        missing.map((each) => ({
+          origin: each.origin,
+          firstId: node.nextId(resolveOrigin(node, each)),
+          lastId: each.lastId,
+        })),
       ),
     );
   await awaitMessagesSaved(control);

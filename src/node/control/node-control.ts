@@ -33,6 +33,8 @@ export interface NodeView {
   readonly log: MessageLog;
   vector(): readonly Want[];
   nextId(origin: string): number;
+  /** See `Node.latestOriginOf`. Absent for external nodes, which have no epochs. */
+  latestOriginOf?(name: string): string;
   listPeers(now: number): readonly PeerInfo[];
   readonly routes: { list(): readonly Route[] };
 }
@@ -179,6 +181,8 @@ export interface MessageRequest {
  * batch replaces the result, so after a crash the result describes the last message that reached the disk.
  */
 export interface StoredResponse extends MessageRequest {
+  /** The epoch in which the message was published, or an empty string if it has none. */
+  readonly epoch: string;
   /** ID of the published message, or 0 if the message has no ID. */
   readonly id: number;
   readonly position: number;

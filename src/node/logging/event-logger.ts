@@ -2,7 +2,7 @@
 // remote node could otherwise use them to flood the log.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { formatOrigin } from '../../core/protocol/epoch.js';
+import { nodeNameOf, splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../core/protocol/names.js';
 import type { LogFields } from './log-options.js';
@@ -42,7 +42,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
       const { origin, firstId, lastId, reason } = event;
       const level = reason === 'declined' ? 'info' : 'warn';
       if (gapWarnings.allows(origin))
-        logger.log(level, GAP_MESSAGES[reason], { origin: formatOrigin(origin), firstId, lastId });
+        logger.log(level, GAP_MESSAGES[reason], { ...splitOrigin(origin), firstId, lastId });
     } else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
     else if (event.kind === 'route-repair') {
       const { destination, step } = event;
@@ -55,7 +55,11 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
     }
     // Log only the 1st, 2nd, 4th, 8th, … occurrence so that the sender cannot flood the log.
     else if ((event.kind === 'collision' || event.kind === 'name-conflict') && isPowerOfTwo(++counts[event.kind]))
-      logger.log('warn', WARNINGS[event.kind], rumorFields(event, counts[event.kind]));
+      logger.log(
+        event.kind === 'collision' ? 'error' : 'warn',
+        WARNINGS[event.kind],
+        rumorFields(event, counts[event.kind]),
+      );
   };
 }
 
@@ -93,7 +97,7 @@ const WARNING_INTERVAL_MS = 60_000;
 const MAX_TRACKED_ORIGINS = 1_024;
 
 function signatureWarning(origin: string): string {
-  return `dropping messages from "${escapeName(origin)}" that have no valid signature; they may be forged, or the origin may be using a different key, not signing its messages, or missing from -trusted-keys`;
+  return `dropping messages from "${escapeName(nodeNameOf(origin))}" that have no valid signature; they may be forged, or the origin may be using a different key, not signing its messages, or missing from -trusted-keys`;
 }
 
 const GAP_MESSAGES = {
@@ -104,17 +108,17 @@ const GAP_MESSAGES = {
 
 const WARNINGS = {
   collision:
-    'received a rumor with the same origin and ID as a stored rumor but different text; keeping the stored rumor',
+    'received a rumor with the same origin and ID as a stored rumor but different text; keeping the stored rumor, so nodes may disagree permanently; the origin has probably lost its disk or was restored from a backup, which is safe only with -cluster',
   'name-conflict':
     "another node is publishing under this node's name, or messages from an earlier run arrived late; give each node a unique -name",
 };
 
 function forkWarning({ rumor: { origin, id } }: NodeEvent & { kind: 'forked' }): string {
-  return `"${escapeName(origin)}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
+  return `"${escapeName(nodeNameOf(origin))}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
 }
 
 function rumorFields({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFields {
-  return { origin: rumor.origin, id: rumor.id, peer: formatAddress(from), count };
+  return { ...splitOrigin(rumor.origin), id: rumor.id, peer: formatAddress(from), count };
 }
 
 function dropFields({ reason, from, bytes }: NodeEvent & { kind: 'dropped' }): LogFields {

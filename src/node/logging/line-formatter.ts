@@ -4,6 +4,7 @@
 
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 import type { Status } from '../../core/protocol/packet.js';
@@ -66,7 +67,7 @@ const FORMATS: {
     formatLine(`SIMPLE MESSAGE origin ${escapeName(originalName)} from ${lines.address(from)} contents`, contents) +
     lines.peerList(),
   rumor: ({ from, rumor: { origin, id, text } }, lines) =>
-    formatLine(`RUMOR origin ${escapeName(origin)} from ${lines.address(from)} ID ${id} contents`, text) +
+    formatLine(`RUMOR origin ${escapeName(nodeNameOf(origin))} from ${lines.address(from)} ID ${id} contents`, text) +
     lines.peerList(),
   status: ({ from, status }, lines) =>
     formatLine(`STATUS from ${lines.address(from)}${formatVector(status)}`) + lines.peerList(),
@@ -75,7 +76,7 @@ const FORMATS: {
     heads && to !== undefined ? `FLIPPED COIN sending rumor to ${lines.address(to)}\n` : '',
   'in-sync': (event, lines) => `IN SYNC WITH ${lines.address(event.with)}\n`,
   route: ({ rumor, nextHop }, lines) =>
-    rumor.text === '' ? '' : formatLine(`DSDV ${escapeName(rumor.origin)} ${lines.address(nextHop)}`),
+    rumor.text === '' ? '' : formatLine(`DSDV ${escapeName(nodeNameOf(rumor.origin))} ${lines.address(nextHop)}`),
   private: ({ message: { origin, hopLimit, text } }) =>
     formatLine(`PRIVATE origin ${escapeName(origin)} hop-limit ${hopLimit} contents`, text),
   downloading: ({ file, chunk, from }) =>
@@ -121,6 +122,7 @@ export function escapeInvisible(text: string): string {
 
 function formatVector(status: Status): string {
   let text = '';
-  for (const { identifier, nextId } of status.want) text += ` peer ${escapeName(identifier)} nextID ${nextId}`;
+  for (const { identifier, nextId } of status.want)
+    text += ` peer ${escapeName(nodeNameOf(identifier))} nextID ${nextId}`;
   return text;
 }

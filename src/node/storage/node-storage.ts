@@ -9,7 +9,7 @@
 
 import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { nodeNameOf } from '../../core/protocol/epoch.js';
+import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
@@ -48,6 +48,8 @@ const MIN_ARCHIVE_CACHE_BYTES = 1_048_576;
 export const SKIPPED_ROUTE_RUMORS_KEY_PREFIX = 'vouched/';
 /** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
+/** Metadata key that stores the origin of this node's last message. Absent if the node was never in a cluster. */
+export const LAST_OWN_ORIGIN_KEY = 'last-own-origin';
 /** Metadata key that stores the incarnation of the log. */
 const INCARNATION_KEY = 'incarnation';
 
@@ -78,6 +80,8 @@ export class NodeStorage implements DurableLog, StorageControl {
   private announcedEnd: number;
   /** The first rumor ID that this node has never used. */
   private nextOwnId: number;
+  /** The origin under which this node published its last message. */
+  private lastOwnOrigin: string;
   /** The high-water mark of the saved part of the log. */
   private savedProgress: LogProgress;
   /** The high-water mark that was last written to the progress marker. */
@@ -112,6 +116,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (restored?.losses === 'all') for (const [origin, id] of restored.nextIds) this.archive.startAt(origin, id);
     this.announcedEnd = store.end;
     this.nextOwnId = Math.max(store.nextIds.get(name) ?? 1, restored?.nextOwnId ?? 1);
+    this.lastOwnOrigin = restored?.lastOwnOrigin ?? name;
     this.savedProgress = this.progress;
     this.syncTimer = new Timer(clock, SYNC_INTERVAL_MS, () => store.sync());
     this.retryTimer = new Timer(clock, RETRY_DELAY_MS, () => store.flush(true));
@@ -176,15 +181,15 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   append(entry: LogEntry, raw: Uint8Array | undefined): void {
-    const { kind, origin, id, firstId, text, destination, cluster } = entry;
+    const { kind, origin, id, firstId, text, destination, cluster, isRetry } = entry;
     const at = this.options.clock.toWall(entry.at);
     const isOwn = entry.receivedFrom === undefined;
     if (isOwn && raw !== undefined) this.recordSigningKey(id, raw);
-    const metadata = isOwn ? this.takeRequest(id) : this.renewIncarnationFor(origin);
+    const metadata = isOwn ? this.metadataOfOwn(entry) : kind === 'gap' ? undefined : this.renewIncarnationFor(origin);
     // The archive cannot locate a message that is logged after messages with higher IDs.
     if (kind === 'rumor' && id < this.store.nextIdOf(origin)) this.archive.startAt(origin, id + 1);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
-    const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw, cluster };
+    const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw, cluster, isRetry };
     if ((kind === 'rumor' || kind === 'gap') && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     if (this.deferred.length === 0 && (!isOwn || raw === undefined)) return void this.store.append(message, metadata);
     this.deferred.push(() => this.store.append(message, metadata));
@@ -324,10 +329,19 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (signature !== undefined) this.store.setMetadata(SIGNING_KEY, toHex(signature.key));
   }
 
-  private takeRequest(id: number): readonly MetadataRecord[] | undefined {
+  /** Returns the metadata records that must be saved atomically with an entry that this node has created. */
+  private metadataOfOwn({ kind, origin, id, text }: LogEntry): readonly MetadataRecord[] | undefined {
+    const request = this.takeRequest(origin, id);
+    if (kind !== 'rumor' || text === '' || origin === this.lastOwnOrigin) return request;
+    this.lastOwnOrigin = origin;
+    return [...(request ?? []), { key: LAST_OWN_ORIGIN_KEY, value: origin }];
+  }
+
+  private takeRequest(origin: string, id: number): readonly MetadataRecord[] | undefined {
     const { request } = this;
     this.request = undefined;
-    return request && this.storedResponses.add({ ...request, id, position: this.store.end + this.deferredPositions });
+    const position = this.store.end + this.deferredPositions;
+    return request && this.storedResponses.add({ ...request, epoch: epochOf(origin), id, position });
   }
 
   /**
@@ -458,10 +472,9 @@ export class StoredResponses {
    * message.
    */
   add(response: StoredResponse): readonly MetadataRecord[] {
-    const { requestId, fingerprint, id, position, index, count } = response;
-    const metadata: MetadataRecord[] = [
-      { key: REQUEST_PREFIX + requestId, value: JSON.stringify([fingerprint, id, position, index, count]) },
-    ];
+    const { requestId, fingerprint, id, position, index, count, epoch } = response;
+    const values = [fingerprint, id, position, index, count, ...(epoch === '' ? [] : [epoch])];
+    const metadata: MetadataRecord[] = [{ key: REQUEST_PREFIX + requestId, value: JSON.stringify(values) }];
     for (const oldest of this.responses.keys()) {
       // Evict at most two results at a time, so that the record stays small after the capacity has been lowered.
       if (this.responses.size < this.capacity || this.responses.has(requestId) || metadata.length > 2) break;
@@ -474,6 +487,13 @@ export class StoredResponses {
 }
 
 function parseResponse(key: string, value: string): StoredResponse {
-  const [fingerprint, id, position, index = 0, count = 1] = JSON.parse(value) as [number, number, number, ...number[]];
-  return { requestId: key.slice(REQUEST_PREFIX.length), fingerprint, id, position, index, count };
+  const [fingerprint, id, position, index = 0, count = 1, epoch = ''] = JSON.parse(value) as [
+    number,
+    number,
+    number,
+    number?,
+    number?,
+    string?,
+  ];
+  return { requestId: key.slice(REQUEST_PREFIX.length), fingerprint, id, position, index, count, epoch };
 }

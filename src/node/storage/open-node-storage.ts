@@ -14,7 +14,7 @@ import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { NodeStorage, SKIPPED_ROUTE_RUMORS_KEY_PREFIX } from './node-storage.js';
+import { LAST_OWN_ORIGIN_KEY, NodeStorage, SKIPPED_ROUTE_RUMORS_KEY_PREFIX } from './node-storage.js';
 import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
@@ -68,6 +68,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     origins,
     peers: peerStore.peersOf('learnt').map(peerOf),
     nextOwnId: progress?.nextOwnId,
+    lastOwnOrigin: store.metadata.get(LAST_OWN_ORIGIN_KEY),
     losses: losses as DataLossScope | undefined,
     mayHaveLostData: dataLossReason !== undefined,
   });

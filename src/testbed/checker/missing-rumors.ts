@@ -5,6 +5,7 @@
 // obstacle for the user.
 
 import { formatPercent } from '../../core/format.js';
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
@@ -341,7 +342,7 @@ function hopsFrom(
 export type NodeNameLookup = (node: number) => string;
 
 export function formatRumors(origin: string, first: number, last: number): string {
-  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} from ${origin}`;
+  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} from ${formatOrigin(origin)}`;
 }
 
 export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLookup): string {

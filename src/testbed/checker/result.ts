@@ -2,6 +2,7 @@
 // the assertion results with the run monitor's observations into an outcome (PASS, FAIL or INVALID) and its reasons.
 
 import { formatPercent } from '../../core/format.js';
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import type { PrintedLine } from '../engines/engine.js';
 import type { NetworkReport } from '../recording/network-report.js';
@@ -254,7 +255,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
       passed: count === 0,
       measured: count === 0 ? 'all delivered in order' : `${count} delivered out of order`,
     };
-  const measured = `${run.names[twice.node]} processed message ${twice.id} from ${twice.origin} twice`;
+  const measured = `${run.names[twice.node]} processed message ${twice.id} from ${formatOrigin(twice.origin)} twice`;
   return { passed: false, measured, isCertain: true };
 }
 
@@ -292,7 +293,7 @@ function formatMissing(missing: readonly ExpectedDelivery[], names: readonly str
   const listed = rumors.slice(0, MAX_LISTED).map((rumor) => {
     const nodes = missing.filter((pair) => pair.rumor === rumor).map(({ node }) => names[node]);
     const more = nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '';
-    return `message ${rumor.id} from ${rumor.origin} never reached ${nodes.slice(0, MAX_LISTED).join(', ')}${more}`;
+    return `message ${rumor.id} from ${formatOrigin(rumor.origin)} never reached ${nodes.slice(0, MAX_LISTED).join(', ')}${more}`;
   });
   return [...listed, ...(rumors.length > MAX_LISTED ? [`and ${rumors.length - MAX_LISTED} more messages`] : [])].join(
     '; ',

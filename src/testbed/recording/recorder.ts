@@ -1,7 +1,9 @@
 // Records a run for reports and assertions: the actions on the network, the traffic, violations of delivery order, and
 // the path of each rumor. A path consists of the time at which each node accepted the rumor, the neighbor that
 // delivered it, and the hop count.
+
 import type { Peer } from '../../core/protocol/context.js';
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
@@ -176,7 +178,8 @@ class DeliveryTable {
   /** Returns the record of a rumor. Throws INVALID_REQUEST if the rumor is unknown. */
   get(origin: string, id: number): RumorRecord {
     const rumor = this.find(origin, id);
-    if (rumor === undefined) throw invalidRequest(`rumor ${id} from "${origin}" was not seen in this network`);
+    if (rumor === undefined)
+      throw invalidRequest(`rumor ${id} from "${formatOrigin(origin)}" was not seen in this network`);
     return rumor;
   }
 

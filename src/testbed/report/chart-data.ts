@@ -1,5 +1,6 @@
 // Collects the per-node data that the charts of an HTML report need and that a `NetworkReport` does not contain.
 
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
 import { type Infection, MAX_MAP_NODES, MAX_TREE_NODES, type MapVertex } from './charts/graphs.js';
 import type { ReportSource } from './results.js';
@@ -46,7 +47,7 @@ function buildPropagationTree(
       at: recorder.ageOf(rumor, node),
     };
   });
-  return { rumor: `${rumor.origin}:${rumor.id}`, tree };
+  return { rumor: `${formatOrigin(rumor.origin)}:${rumor.id}`, tree };
 }
 
 /**

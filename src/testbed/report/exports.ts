@@ -1,5 +1,6 @@
 // Exports run results in machine-readable formats: JSON, CSV and JUnit XML.
 
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import { settings } from '../../core/protocol/settings.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
@@ -70,7 +71,7 @@ export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, i
         seed,
         engine.kind,
         formatCsvCell(strategyOf(scenario)),
-        formatCsvCell(rumor.origin),
+        formatCsvCell(formatOrigin(rumor.origin)),
         rumor.id,
         names[node],
         names[rumor.deliveredBy(node)] ?? '',

@@ -3,6 +3,7 @@
 // The watch opens one WatchRumors stream per node, reopens it after a crash or restart, and includes nodes that join
 // later. Messages that a restarted node delivers again are deduplicated. The resume token combines the tokens of all
 // nodes, so a client can resume after its own restart.
+
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
@@ -14,6 +15,7 @@ import { decodeResumeToken } from '../../api/messages/resume-token.js';
 import type { NodeRoute } from '../../api/node-route.js';
 import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers } from '../../api/rpc-method.js';
 import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
+import { originOf } from '../../core/protocol/epoch.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
@@ -279,16 +281,17 @@ class AllNodesWatch {
    * Reports whether a message is new, meaning that the node accepted it after the watch found the node unavailable.
    * Always true if the node was never unavailable.
    */
-  private isNewAt(node: string, { acceptTime, origin, id }: api.NodeMessage): boolean {
+  private isNewAt(node: string, message: api.NodeMessage): boolean {
+    const { acceptTime, id } = message;
     const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
-    return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(origin) ?? 0) : age > 0;
+    return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(originOf(message)) ?? 0) : age > 0;
   }
 
   /** Returns a node's version vector, with epochs. */
   private versionVectorOf(node: number): api.VersionVectorEntry[] {
     const { engine, epochs } = this.hosted;
     const origins = engine.vector(node).map(toVersionVectorEntry);
-    return origins.map((each) => ({ ...each, epoch: epochs.epochOf(each.origin, each.lastId) }));
+    return origins.map((each) => ({ ...each, epoch: each.epoch ?? epochs.epochOf(each.origin, each.lastId) }));
   }
 
   private markAbsent(node: number): void {
@@ -299,7 +302,7 @@ class AllNodesWatch {
     // accepted messages since the watch started.
     else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
     const versionVector = this.versionVectorOf(node);
-    this.absentVectors.set(name, new Map(versionVector.map(({ origin, lastId }) => [origin, lastId])));
+    this.absentVectors.set(name, new Map(versionVector.map((each) => [originOf(each), each.lastId])));
     const seen = this.deduplicatorFor(name);
     seen.markSeen(versionVector);
     seen.startNewLog(); // The node may restart without its state and receive every rumor again.

@@ -1,10 +1,13 @@
 // Epoch tracking for a network. If every node that stored an origin's latest rumors loses its state, the origin reuses
 // their IDs for different messages. Nodes cannot detect this, but the server observes all nodes and starts a new epoch.
 // Clients use the epoch to distinguish the new messages from the ones that they have already seen.
+//
+// In a cluster, nodes choose their own epochs. The server only records the latest epoch of each node.
 
 import type { CallContext } from 'nice-grpc-common';
 import type { NodeRoute } from '../../api/node-route.js';
 import type { RequestBytes } from '../../api/rpc-method.js';
+import { isEpoch, joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import {
   GetVersionVectorResponse,
   ListMessagesResponse,
@@ -39,6 +42,8 @@ const CLOCK_TOLERANCE_MS = 5;
 /** Assigns an epoch to each rumor ID of each origin, and starts a new epoch when an origin reuses an ID. */
 export class EpochTracker {
   private readonly byOrigin = new Map<string, OriginEpochs>();
+  /** The origin under which each node of a cluster has published most recently, by node name. */
+  private readonly latestOrigins = new Map<string, string>();
   /**
    * The initial epoch. A real-time network uses the Unix time in seconds, so that a later network with the same name
    * has higher epochs. A network that is restored with its logs continues from its saved epoch. An emulated network
@@ -64,8 +69,11 @@ export class EpochTracker {
       : (highestEpoch = Math.max(Math.floor(Date.now() / 1_000), highestEpoch + 1));
     engine.observe({
       // Ignore messages without an ID, such as simple messages.
-      onAccepted: (at, node, origin, id, from) =>
-        void (id > 0 && from < 0 && engine.names[node] === origin && this.recordPublication(at, origin, id)),
+      onAccepted: (at, node, origin, id, from) => {
+        if (id === 0 || from >= 0) return;
+        if (engine.names[node] === origin) this.recordPublication(at, origin, id);
+        else if (nodeNameOf(origin) !== origin) this.latestOrigins.set(nodeNameOf(origin), origin);
+      },
       onNodeChange: (at, node, change) => this.onNodeChange(at, engine.names[node] as string, change),
     });
   }
@@ -75,9 +83,14 @@ export class EpochTracker {
     return this.first + this.extraEpochs;
   }
 
-  /** Returns the epoch of a rumor. */
-  readonly epochOf = (origin: string, id: number): number =>
-    this.first + Math.max(0, this.byOrigin.get(origin)?.starts.findLastIndex((start) => start <= id) ?? 0);
+  /** Returns the epoch of a rumor that was published outside a cluster. */
+  readonly epochOf = (origin: string, id: number): string =>
+    String(this.first + Math.max(0, this.byOrigin.get(origin)?.starts.findLastIndex((start) => start <= id) ?? 0));
+
+  /** Returns the origin that a request refers to. Without an epoch, this is the node's latest epoch. */
+  resolve({ origin, epoch = '' }: { readonly origin: string; readonly epoch?: string | undefined }): string {
+    return isEpoch(epoch) ? joinOrigin(origin, epoch) : (this.latestOrigins.get(origin) ?? origin);
+  }
 
   /** Returns the time at which a node that is currently down crashed, in milliseconds of network time. */
   downSince(name: string): number {
@@ -111,7 +124,7 @@ export class EpochTracker {
 /** Maximum time to wait for the engine to observe a rumor at its origin, in milliseconds. */
 const EPOCH_TIMEOUT_MS = 1_000;
 
-/** A route to a node in another process. Nodes do not know about epochs, so the route adds them to responses. */
+/** A route to a node in another process. Outside a cluster, the route adds the epochs to responses. */
 export class RemoteNodeRoute implements NodeRoute {
   private proxy: GrpcProxy | undefined;
 
@@ -137,8 +150,9 @@ export class RemoteNodeRoute implements NodeRoute {
         yield ListMessagesResponse.encode(response).finish();
       } else if (path.endsWith('/GetVersionVector')) {
         const response = GetVersionVectorResponse.decode(bytes);
-        await this.awaitEpochs(new Map(response.versionVector.map(({ origin, lastId }) => [origin, lastId])), context);
-        for (const each of response.versionVector) each.epoch = this.epochs.epochOf(each.origin, each.lastId);
+        const entries = response.versionVector.filter(({ epoch }) => epoch === undefined);
+        await this.awaitEpochs(new Map(entries.map(({ origin, lastId }) => [origin, lastId])), context);
+        for (const each of entries) each.epoch = this.epochs.epochOf(each.origin, each.lastId);
         yield GetVersionVectorResponse.encode(response).finish();
       } else {
         const response = WatchRumorsResponse.decode(bytes);
@@ -157,7 +171,7 @@ export class RemoteNodeRoute implements NodeRoute {
   }
 
   private async assignEpochs(messages: readonly NodeMessage[], context: CallContext): Promise<void> {
-    const rumors = messages.filter(({ id }) => id > 0);
+    const rumors = messages.filter(({ id, epoch }) => id > 0 && epoch === undefined);
     await this.awaitEpochs(new Map(rumors.map(({ origin, id }) => [origin, id])), context);
     for (const message of rumors) message.epoch = this.epochs.epochOf(message.origin, message.id);
   }

@@ -3,6 +3,7 @@
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { stringToEnum } from '../../api/messages/enums.js';
 import { toTraceEvent } from '../../api/messages/event-messages.js';
+import { splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
@@ -135,7 +136,8 @@ export class NetworkEventLog {
       onPacket: (at, node, other, kind, bytes, delay) =>
         this.append(new SentPacket(this, at, node, other, kind, bytes, delay)),
       onAccepted: (at, node, origin, id, from) => {
-        const payload = () => ({ $case: 'accepted', value: { origin, id, sender: this.nameOf(from) } }) as const;
+        const payload = () =>
+          ({ $case: 'accepted', value: { ...splitOrigin(origin), id, sender: this.nameOf(from) } }) as const;
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED, at, node, origin, payload });
       },
     };

@@ -1,11 +1,13 @@
 // The WatchNetwork handler. It streams either the individual events that match a filter, in order, or per-interval
 // totals for networks that produce more events than a client can read.
+
 import { setImmediate } from 'node:timers/promises';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEventKinds } from '../../api/messages/event-messages.js';
 import { encodeResumeToken, resolveResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
@@ -295,7 +297,7 @@ export function readEventFilter(engine: Engine, filter: api.NetworkEventFilter |
     kinds.has(entry.kind) &&
     (entry.event === undefined || traced.has(entry.event.kind)) &&
     (nodes.size === 0 || [entry.node, entry.other].some((node) => node !== undefined && nodes.has(node))) &&
-    (origin === '' || originOf(entry) === origin);
+    (origin === '' || nodeNameOf(originOf(entry) ?? '') === origin);
   return { tracedKinds: traced, nodes, matches };
 }
 

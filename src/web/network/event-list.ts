@@ -1,6 +1,7 @@
 // Builds the entries of the Events panel by merging rumor publications with topology changes. Similar changes that
 // occur close together are grouped, so that crashing 50 nodes produces one entry.
 
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { truncate } from '../ui/text.js';
 import type { NodeChange, TopologyChange } from './model/changes.js';
@@ -82,8 +83,8 @@ export function describeEvent(entry: EventListEntry, names: NameSources): string
   if (entry.kind === 'change') return describeChanges(entry.changes, names);
   const { origin, id, text } = entry.rumor;
   return text === ''
-    ? `${origin} published message ${id}`
-    : `${origin} published “${truncate(text, MAX_QUOTED_CHARACTERS)}”`;
+    ? `${nodeNameOf(origin)} published message ${id}`
+    : `${nodeNameOf(origin)} published “${truncate(text, MAX_QUOTED_CHARACTERS)}”`;
 }
 
 /** Describes a group of changes of the same kind. */

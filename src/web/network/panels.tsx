@@ -2,6 +2,7 @@
 // selection, spread and report panels have their own files.
 
 import { useSignal } from '@preact/signals';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { RecentCalls } from '../calls/calls.js';
 import { NETWORK_LIST_FRAGMENT } from '../route.js';
 import {
@@ -94,7 +95,9 @@ function RumorList({ session }: { readonly session: NetworkSession }) {
   const found =
     query.value === ''
       ? rumors.newest
-      : rumors.newest.filter(({ origin, id, text }) => matchesFilter(`${origin} ${id} ${text}`, query.value));
+      : rumors.newest.filter(({ origin, id, text }) =>
+          matchesFilter(`${nodeNameOf(origin)} ${id} ${text}`, query.value),
+        );
   const up = displayedTopology.states.filter((state) => state === 'up').length;
   return (
     <>
@@ -137,7 +140,7 @@ function RumorRow({ session, rumor, text, replicas, up }: RumorRowProps) {
         onClick={() => session.selectRumor(isSelected ? undefined : rumor.key)}
       >
         <b>
-          <bdi>{rumor.origin}</bdi> {rumor.id}
+          <bdi>{nodeNameOf(rumor.origin)}</bdi> {rumor.id}
         </b>
         <span class="text">{text}</span>
         <meter min={0} max={up || 1} value={replicas} aria-hidden="true" />

@@ -3,6 +3,7 @@
 
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
+import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
 import { useSampled } from '../ui/hooks.js';
 import type { NodeLifecycleState } from './model/changes.js';
@@ -31,7 +32,7 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   return (
     <section aria-labelledby="spread">
       <h2 id="spread">
-        Message {rumor.id} from <bdi>{rumor.origin}</bdi>
+        Message {rumor.id} from <bdi>{nodeNameOf(rumor.origin)}</bdi>
       </h2>
       <p class="text">{rumor.text}</p>
       <p class="spread">{describeCoverage(coverage, age)}</p>

@@ -101,6 +101,7 @@ test("a restarted node advertises an origin's latest route rumor only if it stil
 const response = (position: number) => ({
   requestId: `r${position}`,
   fingerprint: 7,
+  epoch: '',
   id: position + 1,
   position,
   index: 0,

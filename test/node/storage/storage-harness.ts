@@ -13,6 +13,7 @@ import type { TestLogDisk } from './log/test-log-disk.js';
 interface StorageHarnessOptions {
   readonly seed: number;
   readonly cluster?: string;
+  readonly epoch?: string;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number;
   readonly keys?: EmulatedSignatures;
@@ -34,7 +35,7 @@ export class StorageHarness {
 
   constructor(
     private readonly disk: TestLogDisk,
-    { seed, cluster, memory, keys, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
+    { seed, cluster, epoch, memory, keys, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
   ) {
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
@@ -62,6 +63,7 @@ export class StorageHarness {
     this.node = new NodeHarness({
       name: 'Ann',
       cluster,
+      epoch,
       storage: this.storage.openLog(),
       memory,
       settings: { ...settings, signatures: keys === undefined ? 0 : 1 },

@@ -1,5 +1,6 @@
 // A schema-driven fuzzer that generates valid and nearly valid gossip packets.
 
+import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { addressValidationStatus, Capability, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -33,6 +34,9 @@ const BOUNDARY_VALUES = [
   2 ** 32 - 2,
   2 ** 32 - 1,
 ];
+
+/** Valid and malformed epochs. There are few, so that generated messages name each other's epochs. */
+const EPOCHS = ['0'.repeat(16), 'a'.repeat(16), 'f'.repeat(16), 'F'.repeat(16), 'abc', '0'.repeat(17)];
 
 const TEXT_FIELDS = new Set(['text', 'contents', 'keywords']);
 const REPEATED_FIELDS = new Set([
@@ -165,6 +169,8 @@ export class PacketFuzzer {
    */
   private nameFor(field: string): string {
     if (field === 'route' && this.isSilent) return '';
+    if (field === 'epoch') return this.pick(EPOCHS);
+    if (field === 'origin' && this.random.chance(0.1)) return joinOrigin(this.pick(this.names), this.pick(EPOCHS));
     if (this.random.chance(0.3)) return this.pick(this.names);
     return `fuzz ${this.random.below(2 ** 16)}`.padEnd(this.random.chance(0.1) ? LIMITS.nameBytes : 0, 'x');
   }

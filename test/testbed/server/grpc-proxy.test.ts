@@ -156,11 +156,11 @@ test("a remote node's messages get a new epoch number if rumor IDs are reused af
       (each) => each?.epoch,
     );
   };
-  const [first, ...others] = (await epochs()) as number[];
+  const [first, ...others] = (await epochs()) as string[];
   expect(others).toEqual([first, first]);
   const nodes = { all: true, names: [] };
   await networks.crashNodes({ nodes });
   await networks.restartNodes({ nodes, memory: NodeMemory.NODE_MEMORY_LOST });
-  const next = (first as number) + 1;
+  const next = String(Number(first) + 1);
   expect(await epochs()).toEqual([next, next, next]);
 });

@@ -235,7 +235,7 @@ test('messages without an ID do not start a new epoch', () => {
   };
   const epochs = new EpochTracker(engine as unknown as Engine, false);
   for (const id of [0, 0, 1]) observers[0]?.onAccepted?.(0, 0, 'n1', id, -1);
-  expect(epochs.epochOf('n1', 1)).toBe(epochs.first);
+  expect(epochs.epochOf('n1', 1)).toBe(String(epochs.first));
 });
 
 test('an unresponsive node does not block a watch of all nodes, and its later messages are delivered', async () => {

@@ -59,8 +59,16 @@ class ResumeState:
         return backoff
 
 
-_Key = tuple[str, int, str]
+_Key = tuple[str, str, str]
 """(node, epoch, origin). A network-wide watch tracks each node separately, and IDs restart in each epoch."""
+
+
+_CLUSTER_EPOCH_LENGTH = 16
+
+
+def _is_earlier_epoch(epoch: str, other: str) -> bool:
+    """Compares the numeric epochs of a network. The epochs of a cluster are longer and have no order."""
+    return len(other) < _CLUSTER_EPOCH_LENGTH and (len(epoch), epoch) < (len(other), other)
 
 
 class Deduplicator:
@@ -74,7 +82,7 @@ class Deduplicator:
         self._highest: dict[_Key, int] = {}
         self._earlier: dict[_Key, int] = {}
         self._first: dict[_Key, pb.NodeMessage] = {}
-        self._epochs: dict[str, int] = {}
+        self._epochs: dict[str, str] = {}
         """Epoch of each origin when the watch started. Rumors from earlier epochs are not new."""
 
     def restart(self) -> None:
@@ -101,7 +109,7 @@ class Deduplicator:
         is_own = message.received_from == ""
         if not is_own:
             self._detect_id_reuse(key, message)
-        is_old = message.epoch < self._epochs.get(message.origin, 0)
+        is_old = _is_earlier_epoch(message.epoch, self._epochs.get(message.origin, ""))
         is_new = is_own or (not is_old and message.id > self._earlier.get(key, 0))
         self._record(key, message.id)
         return is_new

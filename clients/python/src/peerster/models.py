@@ -60,7 +60,8 @@ class Message:
         destination: Recipient of a private message. Empty for other messages.
         resume_token: Opaque token that resumes a watch after this message.
         node: Name of the node that accepted the message. Set only by ``Network.watch``.
-        epoch: Distinguishes rumors if the origin lost its state and reused IDs. None outside a network.
+        epoch: Sequence that ``id`` belongs to. In a cluster, it changes whenever the origin starts. In other networks,
+            it changes if the origin loses its state and reuses IDs. Otherwise None.
     """
 
     kind: MessageKind
@@ -74,7 +75,7 @@ class Message:
     destination: str
     resume_token: str
     node: str
-    epoch: int | None
+    epoch: str | None
 
     def __repr__(self) -> str:
         node = f", node={self.node!r}" if self.node else ""
@@ -93,11 +94,13 @@ class SentMessage:
         origin: Name of the node that published the message.
         id: Sequence number of the rumor. 0 for simple and private messages.
         resume_token: Opaque token that resumes a watch on the sending node after this message.
+        epoch: Run of the node that published the rumor. None outside a cluster.
     """
 
     origin: str
     id: int
     resume_token: str
+    epoch: str | None = None
 
 
 @dataclass(frozen=True)
@@ -109,17 +112,19 @@ class SentBatch:
         first_id: Sequence number of the first rumor. The other rumors follow consecutively. 0 in simple mode.
         last_id: Sequence number of the last rumor. 0 in simple mode.
         resume_token: Opaque token that resumes a watch on the sending node after the last message.
+        epoch: Run of the node that published the rumors. None outside a cluster.
     """
 
     origin: str
     first_id: int
     last_id: int
     resume_token: str
+    epoch: str | None = None
 
     @property
     def last(self) -> SentMessage:
         """The last message. Pass it to ``Node.await_message`` to wait for the whole batch."""
-        return SentMessage(self.origin, self.last_id, self.resume_token)
+        return SentMessage(self.origin, self.last_id, self.resume_token, self.epoch)
 
 
 @dataclass(frozen=True)
@@ -240,7 +245,7 @@ class ReplicationStall:
 
     Attributes:
         origin: Name of the node that published the rumors.
-        epoch: Epoch in which the rumors were published. Empty outside a cluster.
+        epoch: Epoch in which the rumors were published. None outside a cluster.
         peer: Gossip address of the peer that is furthest ahead.
         last_id: Highest ID that the node has reached.
         peer_last_id: Highest ID that the peer has reached.
@@ -250,7 +255,7 @@ class ReplicationStall:
     """
 
     origin: str
-    epoch: str
+    epoch: str | None
     peer: str
     last_id: int
     peer_last_id: int
@@ -408,6 +413,7 @@ class TraceEvent:
         search_id: For SEARCH_FINISHED and SEARCH_ENDED, the ID of the search.
         search_end_reason: For SEARCH_ENDED, the reason.
         gap: Skipped rumors. Set for ``GAP`` events.
+        epoch: Epoch in which the rumor was published. None outside a cluster.
     """
 
     kind: EventKind
@@ -430,6 +436,7 @@ class TraceEvent:
     found: SearchMatch | None
     search_id: int
     search_end_reason: SearchEndReason
+    epoch: str | None
 
 
 @dataclass(frozen=True)
@@ -553,11 +560,13 @@ class AcceptedEvent:
         origin: Name of the node that published the rumor.
         id: ID of the rumor.
         sender: Name of the node that delivered the rumor. Empty at the origin.
+        epoch: Epoch in which the rumor was published. None outside a cluster.
     """
 
     origin: str
     id: int
     sender: str
+    epoch: str | None
 
 
 @dataclass(frozen=True)
@@ -648,6 +657,7 @@ class MissingRumors:
         replicas: Names of up to 10 running nodes that have the first missing rumor.
         replica_count: Number of running nodes that have the first missing rumor.
         obstacles: Up to 10 reasons why the rumors are missing.
+        epoch: Epoch in which the rumor was published. None outside a cluster.
     """
 
     node: str
@@ -657,6 +667,7 @@ class MissingRumors:
     replicas: list[str]
     replica_count: int
     obstacles: list[Obstacle]
+    epoch: str | None
 
 
 @dataclass(frozen=True)

@@ -219,7 +219,7 @@ export interface ClusterFields {
 
 /** The epoch in which a node last published before it restarted, according to the node's disk. */
 export interface PreviousEpoch {
-  /** The epoch as 16 lowercase hexadecimal digits, or an empty string if the node was not in a cluster. */
+  /** The epoch as 16 lowercase hexadecimal digits. */
   epoch?:
     | string
     | undefined;

@@ -608,10 +608,13 @@ export interface NodeMessage {
    */
   node: string;
   /**
-   * A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-   * uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
+   * The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
+   *
+   * In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+   * Outside a cluster, the field is set only if the node belongs to a NetworkService network. It is then a shorter
+   * decimal number that increases when the origin loses its state and reuses IDs.
    */
-  epoch?: number | undefined;
+  epoch?: string | undefined;
 }
 
 /** An entry in a version vector, which summarizes the rumors that a node has from one origin. */
@@ -624,10 +627,11 @@ export interface VersionVectorEntry {
    */
   lastId: number;
   /**
-   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
-   * only if the node belongs to a NetworkService network.
+   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+   * per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
+   * entry refers to the origin's latest known epoch.
    */
-  epoch?: number | undefined;
+  epoch?: string | undefined;
 }
 
 /** Traffic counters for one packet type. */
@@ -755,8 +759,10 @@ export interface Node {
 export interface ReplicationStall {
   /** The name of the node that published the rumors. */
   origin: string;
-  /** The epoch in which the rumors were published. Empty outside a cluster. */
-  epoch: string;
+  /** The epoch in which the rumors were published. Set only in a cluster. */
+  epoch?:
+    | string
+    | undefined;
   /** The gossip address (`ip:port`) of the peer that is furthest ahead. */
   peer: string;
   /** The highest ID that this node has reached. The node is waiting for the next ID. */
@@ -810,7 +816,8 @@ export interface SendMessageRequest {
   /**
    * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
    * returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
-   * and persists them if it has a data directory.
+   * and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs returns a new
+   * rumor ID, but no node delivers the message twice within its last 65,536 messages.
    */
   requestId: string;
   /**
@@ -832,6 +839,8 @@ export interface SendMessageResponse {
   id: number;
   /** An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  epoch?: string | undefined;
 }
 
 /** Request message for NodeService.BatchSendMessages. */
@@ -863,6 +872,8 @@ export interface BatchSendMessagesResponse {
   lastId: number;
   /** An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
+  /** The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster. */
+  epoch?: string | undefined;
 }
 
 /** Criteria for selecting messages. A message must match every field that is set. */
@@ -1451,6 +1462,8 @@ export interface TraceEvent {
   searchId: number;
   /** The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED. */
   searchEndReason: SearchEndReason;
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  epoch?: string | undefined;
 }
 
 /** Request message for NodeService.Shutdown. */
@@ -1626,7 +1639,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
       writer.uint32(82).string(message.node);
     }
     if (message.epoch !== undefined) {
-      writer.uint32(88).uint32(message.epoch);
+      writer.uint32(90).string(message.epoch);
     }
     return writer;
   },
@@ -1733,11 +1746,11 @@ export const NodeMessage: MessageFns<NodeMessage> = {
             continue;
           }
           case 11: {
-            if (tag !== 88) {
+            if (tag !== 90) {
               break;
             }
 
-            message.epoch = reader.uint32();
+            message.epoch = reader.string();
             continue;
           }
         }
@@ -1777,7 +1790,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
         ? globalThis.String(object.resume_token)
         : "",
       node: isSet(object.node) ? globalThis.String(object.node) : "",
-      epoch: isSet(object.epoch) ? globalThis.Number(object.epoch) : undefined,
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -1817,7 +1830,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
       obj.node = message.node;
     }
     if (message.epoch !== undefined) {
-      obj.epoch = Math.round(message.epoch);
+      obj.epoch = message.epoch;
     }
     return obj;
   },
@@ -1858,7 +1871,7 @@ export const VersionVectorEntry: MessageFns<VersionVectorEntry> = {
       writer.uint32(16).uint32(message.lastId);
     }
     if (message.epoch !== undefined) {
-      writer.uint32(24).uint32(message.epoch);
+      writer.uint32(26).string(message.epoch);
     }
     return writer;
   },
@@ -1893,11 +1906,11 @@ export const VersionVectorEntry: MessageFns<VersionVectorEntry> = {
             continue;
           }
           case 3: {
-            if (tag !== 24) {
+            if (tag !== 26) {
               break;
             }
 
-            message.epoch = reader.uint32();
+            message.epoch = reader.string();
             continue;
           }
         }
@@ -1920,7 +1933,7 @@ export const VersionVectorEntry: MessageFns<VersionVectorEntry> = {
         : isSet(object.last_id)
         ? globalThis.Number(object.last_id)
         : 0,
-      epoch: isSet(object.epoch) ? globalThis.Number(object.epoch) : undefined,
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -1933,7 +1946,7 @@ export const VersionVectorEntry: MessageFns<VersionVectorEntry> = {
       obj.lastId = Math.round(message.lastId);
     }
     if (message.epoch !== undefined) {
-      obj.epoch = Math.round(message.epoch);
+      obj.epoch = message.epoch;
     }
     return obj;
   },
@@ -2898,7 +2911,16 @@ export const Node: MessageFns<Node> = {
 };
 
 function createBaseReplicationStall(): ReplicationStall {
-  return { origin: "", epoch: "", peer: "", lastId: 0, peerLastId: 0, duration: undefined, cause: "", description: "" };
+  return {
+    origin: "",
+    epoch: undefined,
+    peer: "",
+    lastId: 0,
+    peerLastId: 0,
+    duration: undefined,
+    cause: "",
+    description: "",
+  };
 }
 
 export const ReplicationStall: MessageFns<ReplicationStall> = {
@@ -2906,7 +2928,7 @@ export const ReplicationStall: MessageFns<ReplicationStall> = {
     if (message.origin !== "") {
       writer.uint32(10).string(message.origin);
     }
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined) {
       writer.uint32(18).string(message.epoch);
     }
     if (message.peer !== "") {
@@ -3022,7 +3044,7 @@ export const ReplicationStall: MessageFns<ReplicationStall> = {
   fromJSON(object: any): ReplicationStall {
     return {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
-      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
       peer: isSet(object.peer) ? globalThis.String(object.peer) : "",
       lastId: isSet(object.lastId)
         ? globalThis.Number(object.lastId)
@@ -3045,7 +3067,7 @@ export const ReplicationStall: MessageFns<ReplicationStall> = {
     if (message.origin !== "") {
       obj.origin = message.origin;
     }
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined) {
       obj.epoch = message.epoch;
     }
     if (message.peer !== "") {
@@ -3075,7 +3097,7 @@ export const ReplicationStall: MessageFns<ReplicationStall> = {
   fromPartial(object: DeepPartial<ReplicationStall>): ReplicationStall {
     const message = createBaseReplicationStall();
     message.origin = object.origin ?? "";
-    message.epoch = object.epoch ?? "";
+    message.epoch = object.epoch ?? undefined;
     message.peer = object.peer ?? "";
     message.lastId = object.lastId ?? 0;
     message.peerLastId = object.peerLastId ?? 0;
@@ -3418,7 +3440,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
 };
 
 function createBaseSendMessageResponse(): SendMessageResponse {
-  return { origin: "", id: 0, resumeToken: "" };
+  return { origin: "", id: 0, resumeToken: "", epoch: undefined };
 }
 
 export const SendMessageResponse: MessageFns<SendMessageResponse> = {
@@ -3431,6 +3453,9 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     }
     if (message.resumeToken !== "") {
       writer.uint32(26).string(message.resumeToken);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -3472,6 +3497,14 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
             message.resumeToken = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3493,6 +3526,7 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
         : isSet(object.resume_token)
         ? globalThis.String(object.resume_token)
         : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -3507,6 +3541,9 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     if (message.resumeToken !== "") {
       obj.resumeToken = message.resumeToken;
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -3518,6 +3555,7 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
     message.resumeToken = object.resumeToken ?? "";
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -3650,7 +3688,7 @@ export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
 };
 
 function createBaseBatchSendMessagesResponse(): BatchSendMessagesResponse {
-  return { origin: "", firstId: 0, lastId: 0, resumeToken: "" };
+  return { origin: "", firstId: 0, lastId: 0, resumeToken: "", epoch: undefined };
 }
 
 export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = {
@@ -3666,6 +3704,9 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
     }
     if (message.resumeToken !== "") {
       writer.uint32(34).string(message.resumeToken);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -3715,6 +3756,14 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
             message.resumeToken = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3745,6 +3794,7 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
         : isSet(object.resume_token)
         ? globalThis.String(object.resume_token)
         : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -3762,6 +3812,9 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
     if (message.resumeToken !== "") {
       obj.resumeToken = message.resumeToken;
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -3774,6 +3827,7 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
     message.firstId = object.firstId ?? 0;
     message.lastId = object.lastId ?? 0;
     message.resumeToken = object.resumeToken ?? "";
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -8336,6 +8390,7 @@ function createBaseTraceEvent(): TraceEvent {
     found: undefined,
     searchId: 0,
     searchEndReason: 0,
+    epoch: undefined,
   };
 }
 
@@ -8403,6 +8458,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     }
     if (message.searchEndReason !== 0) {
       writer.uint32(152).int32(message.searchEndReason);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(322).string(message.epoch);
     }
     return writer;
   },
@@ -8580,6 +8638,14 @@ export const TraceEvent: MessageFns<TraceEvent> = {
             message.searchEndReason = reader.int32() as any;
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8638,6 +8704,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
         : isSet(object.search_end_reason)
         ? searchEndReasonFromJSON(object.search_end_reason)
         : 0,
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -8703,6 +8770,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     if (message.searchEndReason !== 0) {
       obj.searchEndReason = searchEndReasonToJSON(message.searchEndReason);
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -8733,6 +8803,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
       : undefined;
     message.searchId = object.searchId ?? 0;
     message.searchEndReason = object.searchEndReason ?? 0;
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };

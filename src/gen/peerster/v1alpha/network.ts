@@ -1864,6 +1864,8 @@ export interface AcceptedEvent {
   id: number;
   /** The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself. */
   sender: string;
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  epoch?: string | undefined;
 }
 
 /** The details of a link that was added or removed. */
@@ -1924,6 +1926,8 @@ export interface RumorAtNode {
   id: number;
   /** Required. The name of the node that is expected to receive the rumor. */
   node: string;
+  /** Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch. */
+  epoch?: string | undefined;
 }
 
 /** Request message for NetworkService.Explain. */
@@ -2026,6 +2030,8 @@ export interface MissingRumors {
   replicaCount: number;
   /** Up to 10 reasons why the rumors have not arrived. */
   obstacles: Obstacle[];
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  epoch?: string | undefined;
 }
 
 /** A reason why a node has not received a rumor yet. */
@@ -2068,6 +2074,8 @@ export interface NetworkRumor {
     | undefined;
   /** The number of running nodes that have the rumor. */
   replicaCount: number;
+  /** The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster. */
+  epoch?: string | undefined;
 }
 
 /** Request message for NetworkService.ListRumors. */
@@ -2100,6 +2108,8 @@ export interface GetRumorRequest {
   pageSize: number;
   /** Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned. */
   pageToken: string;
+  /** Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch. */
+  epoch?: string | undefined;
 }
 
 /** Response message for NetworkService.GetRumor. */
@@ -11427,7 +11437,7 @@ export const PacketEvent: MessageFns<PacketEvent> = {
 };
 
 function createBaseAcceptedEvent(): AcceptedEvent {
-  return { origin: "", id: 0, sender: "" };
+  return { origin: "", id: 0, sender: "", epoch: undefined };
 }
 
 export const AcceptedEvent: MessageFns<AcceptedEvent> = {
@@ -11440,6 +11450,9 @@ export const AcceptedEvent: MessageFns<AcceptedEvent> = {
     }
     if (message.sender !== "") {
       writer.uint32(26).string(message.sender);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -11481,6 +11494,14 @@ export const AcceptedEvent: MessageFns<AcceptedEvent> = {
             message.sender = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11498,6 +11519,7 @@ export const AcceptedEvent: MessageFns<AcceptedEvent> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
       sender: isSet(object.sender) ? globalThis.String(object.sender) : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -11512,6 +11534,9 @@ export const AcceptedEvent: MessageFns<AcceptedEvent> = {
     if (message.sender !== "") {
       obj.sender = message.sender;
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -11523,6 +11548,7 @@ export const AcceptedEvent: MessageFns<AcceptedEvent> = {
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
     message.sender = object.sender ?? "";
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -12059,7 +12085,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
 };
 
 function createBaseRumorAtNode(): RumorAtNode {
-  return { origin: "", id: 0, node: "" };
+  return { origin: "", id: 0, node: "", epoch: undefined };
 }
 
 export const RumorAtNode: MessageFns<RumorAtNode> = {
@@ -12072,6 +12098,9 @@ export const RumorAtNode: MessageFns<RumorAtNode> = {
     }
     if (message.node !== "") {
       writer.uint32(26).string(message.node);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -12113,6 +12142,14 @@ export const RumorAtNode: MessageFns<RumorAtNode> = {
             message.node = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12130,6 +12167,7 @@ export const RumorAtNode: MessageFns<RumorAtNode> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
       node: isSet(object.node) ? globalThis.String(object.node) : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -12144,6 +12182,9 @@ export const RumorAtNode: MessageFns<RumorAtNode> = {
     if (message.node !== "") {
       obj.node = message.node;
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -12155,6 +12196,7 @@ export const RumorAtNode: MessageFns<RumorAtNode> = {
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
     message.node = object.node ?? "";
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -12832,7 +12874,16 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
 };
 
 function createBaseMissingRumors(): MissingRumors {
-  return { node: "", origin: "", firstId: 0, lastId: 0, replicas: [], replicaCount: 0, obstacles: [] };
+  return {
+    node: "",
+    origin: "",
+    firstId: 0,
+    lastId: 0,
+    replicas: [],
+    replicaCount: 0,
+    obstacles: [],
+    epoch: undefined,
+  };
 }
 
 export const MissingRumors: MessageFns<MissingRumors> = {
@@ -12857,6 +12908,9 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     }
     for (const v of message.obstacles) {
       Obstacle.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -12930,6 +12984,14 @@ export const MissingRumors: MessageFns<MissingRumors> = {
             message.obstacles.push(Obstacle.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12965,6 +13027,7 @@ export const MissingRumors: MessageFns<MissingRumors> = {
       obstacles: globalThis.Array.isArray(object?.obstacles)
         ? object.obstacles.map((e: any) => Obstacle.fromJSON(e))
         : [],
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -12991,6 +13054,9 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     if (message.obstacles?.length) {
       obj.obstacles = message.obstacles.map((e) => Obstacle.toJSON(e));
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -13006,6 +13072,7 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     message.replicas = object.replicas?.map((e) => e) || [];
     message.replicaCount = object.replicaCount ?? 0;
     message.obstacles = object.obstacles?.map((e) => Obstacle.fromPartial(e)) || [];
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -13172,7 +13239,7 @@ export const Obstacle: MessageFns<Obstacle> = {
 };
 
 function createBaseNetworkRumor(): NetworkRumor {
-  return { origin: "", id: 0, node: "", text: "", publishTime: undefined, replicaCount: 0 };
+  return { origin: "", id: 0, node: "", text: "", publishTime: undefined, replicaCount: 0, epoch: undefined };
 }
 
 export const NetworkRumor: MessageFns<NetworkRumor> = {
@@ -13194,6 +13261,9 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     }
     if (message.replicaCount !== 0) {
       writer.uint32(48).uint32(message.replicaCount);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -13259,6 +13329,14 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
             message.replicaCount = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -13287,6 +13365,7 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
         : isSet(object.replica_count)
         ? globalThis.Number(object.replica_count)
         : 0,
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -13310,6 +13389,9 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     if (message.replicaCount !== 0) {
       obj.replicaCount = Math.round(message.replicaCount);
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -13326,6 +13408,7 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
       ? Duration.fromPartial(object.publishTime)
       : undefined;
     message.replicaCount = object.replicaCount ?? 0;
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -13529,7 +13612,7 @@ export const ListRumorsResponse: MessageFns<ListRumorsResponse> = {
 };
 
 function createBaseGetRumorRequest(): GetRumorRequest {
-  return { network: "", origin: "", id: 0, pageSize: 0, pageToken: "" };
+  return { network: "", origin: "", id: 0, pageSize: 0, pageToken: "", epoch: undefined };
 }
 
 export const GetRumorRequest: MessageFns<GetRumorRequest> = {
@@ -13548,6 +13631,9 @@ export const GetRumorRequest: MessageFns<GetRumorRequest> = {
     }
     if (message.pageToken !== "") {
       writer.uint32(42).string(message.pageToken);
+    }
+    if (message.epoch !== undefined) {
+      writer.uint32(82).string(message.epoch);
     }
     return writer;
   },
@@ -13605,6 +13691,14 @@ export const GetRumorRequest: MessageFns<GetRumorRequest> = {
             message.pageToken = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -13632,6 +13726,7 @@ export const GetRumorRequest: MessageFns<GetRumorRequest> = {
         : isSet(object.page_token)
         ? globalThis.String(object.page_token)
         : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
     };
   },
 
@@ -13652,6 +13747,9 @@ export const GetRumorRequest: MessageFns<GetRumorRequest> = {
     if (message.pageToken !== "") {
       obj.pageToken = message.pageToken;
     }
+    if (message.epoch !== undefined) {
+      obj.epoch = message.epoch;
+    }
     return obj;
   },
 
@@ -13665,6 +13763,7 @@ export const GetRumorRequest: MessageFns<GetRumorRequest> = {
     message.id = object.id ?? 0;
     message.pageSize = object.pageSize ?? 0;
     message.pageToken = object.pageToken ?? "";
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };

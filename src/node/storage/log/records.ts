@@ -84,6 +84,7 @@ function writeMessage(target: Uint8Array, message: StoredMessage, metadata: read
   end = writeUintField(target, end, 0x38, message.at);
   if (raw !== undefined) end = writeBytesField(target, end, 0x42, raw);
   if (message.firstId !== undefined) end = writeUintField(target, end, 0x78, message.firstId);
+  if (message.isRetry === true) end = writeUintField(target, end, 0xb8, 1);
   if (message.cluster !== undefined) end = writeClusterFields(target, end, message.cluster);
   for (const { key, value } of metadata) {
     const start = beginLengthDelimitedField(target, end, 0x4a);
@@ -100,6 +101,7 @@ function readMessage(reader: ProtobufReader): StoredMessage {
   let raw: Uint8Array | undefined;
   let firstId: number | undefined;
   let cluster: ClusterFields | undefined;
+  let isRetry: boolean | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) origin = reader.name();
@@ -111,10 +113,11 @@ function readMessage(reader: ProtobufReader): StoredMessage {
     else if (tag === 0x38) at = reader.uint53();
     else if (tag === 0x42) raw = reader.copy();
     else if (tag === 0x78) firstId = reader.uint32();
+    else if (tag === 0xb8) isRetry = reader.uint32() !== 0;
     else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
     else reader.skip(tag, 0);
   }
-  return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw, cluster };
+  return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw, cluster, isRetry };
 }
 
 function entryKindOf(number: number): LogEntryKind {

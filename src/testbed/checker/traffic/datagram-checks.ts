@@ -1,5 +1,6 @@
 // Traffic checks for the wire format, for the hop limit of routed packets, and for the budget of search requests.
 // Identifiers such as W2 refer to the requirements in docs/reference/protocol.md.
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
@@ -59,7 +60,7 @@ export class DatagramCheck extends BaseTrafficCheck {
   private checkFieldOrder(seen: ObservedPacket): void {
     const { packet, from, at, bytes } = seen;
     // Forwarded rumors keep their original bytes, so the sender is not responsible for their encoding.
-    if (packet.kind === 'rumor' && packet.origin !== this.state.node(from).name) return;
+    if (packet.kind === 'rumor' && nodeNameOf(packet.origin) !== this.state.node(from).name) return;
     const key = `${packet.kind} ${from}`;
     const checked = this.checked.get(key) ?? 0;
     if (checked >= MAX_FIELD_ORDER_CHECKS) return;
@@ -95,7 +96,7 @@ export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
     const { name, settings, history } = this.state.node(from);
     const received = this.records.find(from)?.get(packetKeyOf(packet));
     // If a routing loop returns a packet to its source, the source forwards the packet like any other node.
-    if (packet.origin === name && received === undefined)
+    if (nodeNameOf(packet.origin) === name && received === undefined)
       return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
     if (received === undefined || history.isIncomplete) return;
     const evidence = [...received, seen];
@@ -151,7 +152,7 @@ export class SearchBudgetCheck extends BaseTrafficCheck implements TrafficCheck 
     if (packet.kind !== 'searchRequest') return;
     const { name, history } = this.state.node(from);
     const received = this.records.find(from)?.get(searchKeyOf(packet));
-    if (packet.origin === name || received === undefined || history.isIncomplete) return;
+    if (nodeNameOf(packet.origin) === name || received === undefined || history.isIncomplete) return;
     if (packet.budget < received.packet.budget) return this.state.violations.countPassed('Q3');
     const what = `forwarded a search request with budget ${packet.budget} after receiving it with budget ${received.packet.budget}`;
     this.state.violations.add('Q3', from, at, what, [received, seen]);

@@ -4,6 +4,7 @@
 //
 // Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
 // repeated occurrences, unless the requirement is strict.
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { hasVersionVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
@@ -53,7 +54,7 @@ export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
     const { name, history } = this.state.node(to);
     const isNew =
       history.find(packet.origin, packet.id)?.first === seen && packet.id === history.announcedNextId(packet.origin);
-    if (!isQuiet || !isNew || packet.text === '' || packet.origin === name) return;
+    if (!isQuiet || !isNew || packet.text === '' || nodeNameOf(packet.origin) === name) return;
     if (this.hasOtherNeighbors(to, from, at)) record.pending ??= { seen, key };
   }
 
@@ -129,7 +130,7 @@ export class RumorAcceptanceCheck extends BaseTrafficCheck implements TrafficChe
   arrived(seen: ObservedPacket): void {
     const { packet, from, to } = seen;
     const { name, history } = this.state.node(to);
-    if (packet.kind !== 'rumor' || packet.text === '' || packet.origin === name) return;
+    if (packet.kind !== 'rumor' || packet.text === '' || nodeNameOf(packet.origin) === name) return;
     if (history.isIncomplete || packet.id !== history.announcedNextId(packet.origin)) return;
     this.recordOf(packet, to).unanswered.set(from, seen);
   }
@@ -195,7 +196,7 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
 
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
-    if (packet.kind !== 'rumor' || packet.origin !== this.state.node(from).name) return;
+    if (packet.kind !== 'rumor' || nodeNameOf(packet.origin) !== this.state.node(from).name) return;
     if (packet.id === 0) return this.state.violations.add('G1', from, at, 'originated a rumor with ID 0', [seen]);
     this.checkText({ ...seen, packet });
   }
@@ -267,7 +268,7 @@ export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficChec
     const { packet, from, at } = seen;
     const { violations } = this.state;
     const { name, history } = this.state.node(from);
-    if (packet.kind !== 'rumor' || packet.origin === name || history.isIncomplete) return;
+    if (packet.kind !== 'rumor' || nodeNameOf(packet.origin) === name || history.isIncomplete) return;
     const received = history.find(packet.origin, packet.id);
     if (received === undefined)
       return violations.add(

@@ -5,6 +5,7 @@
 // observe only the traffic, not the nodes' internal state. `RecentOutput` provides the output lines that accompany a
 // violation.
 
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
@@ -94,7 +95,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
       if (kind === 'fetch') history.isIncomplete = true;
       else if (kind !== 'query') history.hasDiscarded ||= ranges.some(({ firstId }) => firstId > 1);
     }
-    if (packet.kind === 'rumor' && packet.origin === name) history.addOwnRumor(packet);
+    if (packet.kind === 'rumor' && nodeNameOf(packet.origin) === name) history.addOwnRumor(packet);
     for (const check of this.checks) check.sent?.(seen);
   }
 

@@ -2,6 +2,7 @@
 // node, so that a run fails at the step that caused the violation.
 
 import type { Node } from '../../../core/node.js';
+import { formatOrigin, nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './node-table.js';
@@ -132,17 +133,19 @@ export class InvariantChecker {
     const first = Math.max(nextIds.get(origin) ?? 1, firstChecked.get(origin) ?? 1);
     for (let earlier = first; earlier < firstId; earlier++) this.checkAccepted(node, origin, earlier, ids, now);
     if (kind === 'gap') {
-      if (firstId < (nextIds.get(origin) ?? 1)) fail(1, node, `reported a gap at ${origin}:${firstId} too late`, now);
+      if (firstId < (nextIds.get(origin) ?? 1))
+        fail(1, node, `reported a gap at ${formatOrigin(origin)}:${firstId} too late`, now);
       firstChecked.set(origin, id + 1);
       gapEnds.set(origin, id + 1);
       return;
     }
-    if (id < (gapEnds.get(origin) ?? 1)) fail(1, node, `accepted rumor ${origin}:${id} after skipping it`, now);
-    if (ids.has(id)) fail(1, node, `accepted rumor ${origin}:${id} twice`, now);
-    if (this.published.get(origin)?.has(text) !== true)
-      fail(2, node, `stored rumor ${origin}:${id} "${text}", which was never published`, now);
+    if (id < (gapEnds.get(origin) ?? 1))
+      fail(1, node, `accepted rumor ${formatOrigin(origin)}:${id} after skipping it`, now);
+    if (ids.has(id)) fail(1, node, `accepted rumor ${formatOrigin(origin)}:${id} twice`, now);
+    if (this.published.get(nodeNameOf(origin))?.has(text) !== true)
+      fail(2, node, `stored rumor ${formatOrigin(origin)}:${id} "${text}", which was never published`, now);
     ids.add(id);
-    if (origin === node.name) setOf(this.issued, origin).add(id);
+    if (origin === node.origin) setOf(this.issued, origin).add(id);
   }
 
   private checkPrivate(node: Node, origin: string, destination: string, text: string, now: number): void {
@@ -177,9 +180,9 @@ export class InvariantChecker {
     now: number,
   ): void {
     if (ids?.has(id) === true) return;
-    if (origin === node.name) setOf(this.routes, origin).add(id);
+    if (origin === node.origin) setOf(this.routes, origin).add(id);
     if (this.routes.get(origin)?.has(id) === true || this.issued.get(origin)?.has(id) !== true) return;
-    fail(3, node, `advanced past rumor ${origin}:${id} without accepting it`, now);
+    fail(3, node, `advanced past rumor ${formatOrigin(origin)}:${id} without accepting it`, now);
   }
 }
 

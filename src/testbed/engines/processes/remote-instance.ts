@@ -1,12 +1,14 @@
 // A built-in node in another process, controlled through NodeService. Commands are RPCs, events come from WatchEvents,
 // and a local mirror of the version vector follows the node's log. The `processes` and `attached` engines share this
 // code.
+
 import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
 import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
+import { originOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
   type DropReason,
@@ -75,12 +77,12 @@ export abstract class RemoteInstance implements NodeInstance {
   async publish(text: string): Promise<number> {
     validateMessageText(text);
     const { signal } = this.ending;
-    const { id } = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
+    const sent = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
       throw signal.aborted ? signal.reason : error;
     });
     // Wait until the mirrored version vector includes the new rumor.
-    if (id > 0) await this.vectorMirror.waitFor(this.init.name, id + 1);
-    return id;
+    if (sent.id > 0) await this.vectorMirror.waitFor(originOf(sent), sent.id + 1);
+    return sent.id;
   }
 
   async addPeer(address: string): Promise<void> {
@@ -175,7 +177,7 @@ const END_REASONS = new Map(
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 
-const rumorOf = ({ origin, id, text }: TraceEvent) => rumor(origin, id, text);
+const rumorOf = (event: TraceEvent) => rumor(originOf(event), event.id, event.text);
 
 const EVENT_CONVERTERS: {
   readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }>;
@@ -190,7 +192,7 @@ const EVENT_CONVERTERS: {
   released: (event, from) => ({ kind: 'released', rumor: rumorOf(event), from }),
   status: (event, from) => ({
     kind: 'status',
-    status: status(event.versionVector.map(({ origin, lastId }) => want(origin, lastId + 1))),
+    status: status(event.versionVector.map((each) => want(originOf(each), each.lastId + 1))),
     from,
   }),
   mongering: (event, to) => ({ kind: 'mongering', rumor: rumorOf(event), to }),
@@ -239,9 +241,9 @@ const EVENT_CONVERTERS: {
     step: reason as RouteRepairStep,
     nextHop: reason === 'found' ? from : undefined,
   }),
-  gap: ({ origin, gap }) => ({
+  gap: ({ origin, epoch, gap }) => ({
     kind: 'gap',
-    origin,
+    origin: originOf({ origin, epoch }),
     firstId: gap?.firstId ?? 0,
     lastId: gap?.lastId ?? 0,
     reason: gap?.reason === GapReason.GAP_REASON_DECLINED ? 'declined' : 'unavailable',
@@ -314,7 +316,9 @@ class VectorMirror {
     }
   }
 
-  private read({ kind, origin, id, receivedFrom, acceptTime, gap }: NodeMessage): void {
+  private read(message: NodeMessage): void {
+    const { kind, id, receivedFrom, acceptTime, gap } = message;
+    const origin = originOf(message);
     if (kind === MessageKind.MESSAGE_KIND_PRIVATE) return;
     if (id > 0) this.advance(origin, id + 1);
     const via = receivedFrom === '' ? undefined : parseAddress(receivedFrom, 'peer');
@@ -323,15 +327,15 @@ class VectorMirror {
     this.log.emit('read');
   }
 
-  /** Fetches the version vector to account for route rumors, which do not appear in the log. */
+  /** Fetches the version vector to account for route rumors and retried messages, which the watch does not report. */
   private async poll(): Promise<void> {
-    if (this.isPolling || !this.init.mayHaveRouteRumors()) return;
+    if (this.isPolling || (this.init.cluster === undefined && !this.init.mayHaveRouteRumors())) return;
     this.isPolling = true;
     const { connection, signal } = this;
     const { versionVector } = await connection.node
       .getVersionVector({}, { signal })
       .catch(() => ({ versionVector: [] }));
-    for (const { origin, lastId } of versionVector) this.advance(origin, lastId + 1);
+    for (const each of versionVector) this.advance(originOf(each), each.lastId + 1);
     this.isPolling = false;
   }
 

@@ -1,6 +1,7 @@
 // Logs the events of a network with vector clocks (Fidge 1988, Mattern 1989), in the format that ShiViz visualizes. The
 // clocks capture the happened-before relation between events. This file also provides the human-readable descriptions
 // of events.
+import { formatOrigin } from '../../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
@@ -158,9 +159,10 @@ const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
     destination === undefined
       ? `publishes ${JSON.stringify(text)}`
       : `sends private message ${JSON.stringify(text)} to ${destination}`,
-  coin: ({ heads, rumor: { origin, id } }) => `flips ${heads ? 'heads' : 'tails'} for rumor ${origin}:${id}`,
-  collision: ({ rumor: { origin, id } }) => `detects conflicting text for rumor ${origin}:${id}`,
-  forked: ({ rumor: { origin, id } }) => `detects that origin ${origin} forked at ID ${id}`,
+  coin: ({ heads, rumor: { origin, id } }) =>
+    `flips ${heads ? 'heads' : 'tails'} for rumor ${formatOrigin(origin)}:${id}`,
+  collision: ({ rumor: { origin, id } }) => `detects conflicting text for rumor ${formatOrigin(origin)}:${id}`,
+  forked: ({ rumor: { origin, id } }) => `detects that origin ${formatOrigin(origin)} forked at ID ${id}`,
   'name-conflict': ({ rumor: { id } }) => `detects another node with the same name (rumor ID ${id})`,
   dropped: ({ reason }) => `drops the packet: ${reason}`,
 };

@@ -2,6 +2,7 @@
 //
 // `DeliveryBoard` stores the state, and `drawBoard` lays it out as a `Frame` of styled text. Frames contain no escape
 // codes; display.ts and recording.ts render them for a terminal or as SVG.
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { formatSeconds } from '../../checker/format.js';
 import { alignLeft, displayWidth, truncate } from './width.js';
 
@@ -55,7 +56,7 @@ export class DeliveryBoard {
     if (known !== undefined) return known;
     const { origin, id, text } = rumor;
     const row = {
-      origin,
+      origin: nodeNameOf(origin),
       id,
       text,
       firstSeenAt: at,

@@ -6,6 +6,7 @@
 // inputs that are not needed to reproduce that difference.
 
 import type { Node } from '../../../core/node.js';
+import { formatOrigin } from '../../../core/protocol/epoch.js';
 import type { Rumor, Status } from '../../../core/protocol/packet.js';
 import { decode } from '../../../wire/codec.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
@@ -393,7 +394,7 @@ function advanceReplay(sent: readonly SentDatagram[], network: EmulatedEngine, o
   const runTo = (at: number): unknown => network.runUntil(() => false, at - network.now);
   for (const { at, bytes } of sent.filter((each) => each.at >= network.now && each.at <= end)) {
     const [rumor, node] = [rumorIn(bytes), network.node(own)];
-    if (rumor?.text !== '' || rumor.origin !== node.name || rumor.id !== node.nextId(node.name)) continue;
+    if (rumor?.text !== '' || rumor.origin !== node.origin || rumor.id !== node.nextId(node.origin)) continue;
     runTo(at);
     network.act(own, () => node.issueRoute());
   }
@@ -483,7 +484,7 @@ function describePacket(bytes: Uint8Array): string {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status'))
     return describeDatagram(bytes);
-  if (packet.kind === 'rumor') return `rumor ${packet.origin} ${packet.id} “${packet.text}”`;
+  if (packet.kind === 'rumor') return `rumor ${formatOrigin(packet.origin)} ${packet.id} “${packet.text}”`;
   if (packet.want.length === 0) return 'status: no rumors';
-  return `status: next ID ${packet.want.map(({ identifier, nextId }) => `${identifier} ${nextId}`).join(', ')}`;
+  return `status: next ID ${packet.want.map(({ identifier, nextId }) => `${formatOrigin(identifier)} ${nextId}`).join(', ')}`;
 }

@@ -6,6 +6,7 @@
 // 3. The failure is explained, by a counterexample if an external node misbehaved, or otherwise by the point at which
 //    the failure became inevitable.
 
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
@@ -278,9 +279,9 @@ function formatSpread(network: ScenarioRunner, at: number, happened: string): st
   const rumor = findSlowestRumor(network);
   const replicas = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.storedSince(node, at)));
   if (rumor === undefined || replicas.length === 0 || replicas.length === names.length) return '';
-  if (replicas.length === 1 && replicas[0] === rumor.origin)
-    return `before ${mentionsNode(happened, rumor.origin) ? 'it' : rumor.origin} had sent the message to any peer`;
-  return `when only ${formatNames(replicas)} had message ${rumor.id} from ${rumor.origin}`;
+  if (replicas.length === 1 && replicas[0] === nodeNameOf(rumor.origin))
+    return `before ${mentionsNode(happened, nodeNameOf(rumor.origin)) ? 'it' : nodeNameOf(rumor.origin)} had sent the message to any peer`;
+  return `when only ${formatNames(replicas)} had message ${rumor.id} from ${nodeNameOf(rumor.origin)}`;
 }
 
 /** Reports whether the node is the subject of a clause such as `n3 left` or `0.2 s after n3 published a message`. */

@@ -9,6 +9,7 @@ import {
   type PageSizeLimits,
   resolvePageSize,
 } from '../../../api/messages/pages.js';
+import { splitOrigin } from '../../../core/protocol/epoch.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
@@ -99,8 +100,8 @@ export const listRumors: NetworkHandler<'listRumors'> = ({ engine, name, network
  * Returns one page of nodes with details of how a rumor reached each of them. Throws INVALID_REQUEST if the rumor is
  * unknown or the page size or token is invalid.
  */
-export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network }, request) => {
-  const rumor = network.recorder.deliveryTable.get(request.origin, request.id);
+export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network, epochs }, request) => {
+  const rumor = network.recorder.deliveryTable.get(epochs.resolve(request), request.id);
   const listKey = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
   const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request, NODE_PAGE_LIMITS), listKey);
   const [hops, earliest] = [rumor.hops(), network.earliestArrivals(rumor)];
@@ -125,7 +126,7 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   for (let node = 0; node < engine.names.length; node++)
     if (rumor.isStoredAt(node) && engine.state(node) === 'up') replicaCount++;
   return {
-    origin,
+    ...splitOrigin(origin),
     id,
     node: engine.names[source] ?? '',
     text: textOf(engine, rumor),

@@ -5,6 +5,7 @@ import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { scheduleBeforeDeadline } from '../../../api/call-context.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
+import { formatOrigin, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -82,7 +83,7 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
       `the network has not converged: ${explainMissingRumors(hosted, undefined).description}`,
     );
   const versionVector = [...network.convergenceTarget.nextIds()].map(([origin, nextId]) => ({
-    origin,
+    ...splitOrigin(origin),
     lastId: nextId - 1,
   }));
   return { time: toDuration(engine.time.now), versionVector };
@@ -125,7 +126,7 @@ function conditionOf(hosted: HostedNetwork, { condition }: api.RunUntilRequest):
 
 /** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
 function vectorCondition(
-  { engine, random }: HostedNetwork,
+  { engine, random, epochs }: HostedNetwork,
   { nodes, versionVector }: api.DeliveredCondition,
 ): WaitCondition {
   const invalid = versionVector.find(({ origin, lastId }) => origin === '' || lastId === 0);
@@ -137,7 +138,7 @@ function vectorCondition(
   const holdsAt = (index: number): boolean => {
     const node = selected?.[index] ?? index;
     if (selected === undefined && engine.state(node) !== 'up') return true;
-    return versionVector.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId);
+    return versionVector.every((each) => engine.nextId(node, epochs.resolve(each)) > each.lastId);
   };
   return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
@@ -179,7 +180,7 @@ async function waitForReportedVectors(engine: Engine, timeoutMs: number, signal:
   const isReported = (): boolean =>
     vectors.every(
       ({ node, origins }) =>
-        engine.state(node) !== 'up' || origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId),
+        engine.state(node) !== 'up' || origins.every((each) => engine.nextId(node, originOf(each)) > each.lastId),
     );
   await engine.time.until(isReported, MAX_REPORT_TIMEOUT_MS, signal);
 }
@@ -224,7 +225,9 @@ function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
   };
 }
 
-function explainRumor(hosted: HostedNetwork, { origin, id, node: name }: api.RumorAtNode): api.ExplainResponse {
+function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api.ExplainResponse {
+  const { id, node: name } = rumor;
+  const origin = hosted.epochs.resolve(rumor);
   const { engine, network } = hosted;
   const node = resolveNodeIndex(engine, name);
   if (origin === '' || id === 0)
@@ -232,14 +235,14 @@ function explainRumor(hosted: HostedNetwork, { origin, id, node: name }: api.Rum
   if (hasRumor(network, node, origin, id))
     return {
       converged: true,
-      description: `${name} has rumor ${id} from ${origin}`,
+      description: `${name} has rumor ${id} from ${formatOrigin(origin)}`,
       missing: [],
       missingCount: 0n,
       deliveries: [],
     };
   const isStored = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
   const lastKnown = highestStoredId(engine, origin);
-  const noReplica = `no running node has rumor ${id} from ${origin}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
+  const noReplica = `no running node has rumor ${id} from ${formatOrigin(origin)}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
   const messages = toMessages(hosted, [{ node, origin, first, last: id }]);
   return {
@@ -258,7 +261,7 @@ function toMessages({ engine, network }: HostedNetwork, missing: readonly Missin
     const holders = obstacles.holders(entry);
     return {
       node: nameOf(entry.node),
-      origin: entry.origin,
+      ...splitOrigin(entry.origin),
       firstId: entry.first,
       lastId: entry.last,
       replicas: holders.slice(0, MAX_REPLICAS).map(nameOf),
@@ -306,11 +309,11 @@ function formatMissing(missing: readonly api.MissingRumors[], total: number): st
   return [...groups.slice(0, MAX_LINES).map(formatGroup), ...rest].join('\n');
 }
 
-function toGroup({ node, origin, firstId, lastId, obstacles }: api.MissingRumors): Group {
+function toGroup({ node, origin, epoch, firstId, lastId, obstacles }: api.MissingRumors): Group {
   const reasons = new Map<string, string[]>();
   for (const { kind, faultId, description } of obstacles)
     reasons.set(`${kind} ${faultId}`, [...(reasons.get(`${kind} ${faultId}`) ?? []), description]);
-  return { nodes: [node], rumors: [formatRumors(origin, firstId, lastId)], reasons };
+  return { nodes: [node], rumors: [formatRumors(originOf({ origin, epoch }), firstId, lastId)], reasons };
 }
 
 /** Merges groups that have the same key, preserving the order of first occurrence. */

@@ -6,6 +6,7 @@
 
 import { batch, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
+import { originOf } from '../../../core/protocol/epoch.js';
 import {
   NodeChange as ApiChange,
   NodeState as ApiState,
@@ -181,8 +182,13 @@ export class NetworkModel {
     }
     this.revision++;
     if (payload.case === 'accepted') {
-      const { origin, id, sender } = payload.value;
-      this.rumors.accept({ origin, id }, node, at, sender === '' ? -1 : this.nodes.intern(sender));
+      const { id, sender } = payload.value;
+      this.rumors.accept(
+        { origin: originOf(payload.value), id },
+        node,
+        at,
+        sender === '' ? -1 : this.nodes.intern(sender),
+      );
     } else if (payload.case === 'change') this.addNodeChange(at, node, CHANGES[payload.value]);
     else if (payload.case === 'link')
       this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(payload.value.peer), isUp: payload.value.up });

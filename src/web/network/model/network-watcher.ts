@@ -8,6 +8,7 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { readAll } from '../../../../clients/typescript/src/values.js';
+import { nodeNameOf, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
 import type {
   Fault,
   GetNetworkResponse,
@@ -271,7 +272,7 @@ class RumorLoader {
   /** Fetches the time at which each node received a rumor, and the earliest time at which it could have. */
   async readArrivals(origin: string, id: number): Promise<void> {
     const { api, network, model, stop } = this;
-    const rumor = await api.networks.getRumor({ network, origin, id }, { signal: stop });
+    const rumor = await api.networks.getRumor({ network, ...splitOrigin(origin), id }, { signal: stop });
     await model.enqueueUpdate(() => model.rumors.setArrivals(rumor, model.nodes));
   }
 
@@ -303,13 +304,13 @@ class RumorLoader {
     const { api, network, model, stop } = this;
     const node = api.node({ network, node: model.nodes.nameOf(source as number) });
     const { messages } = await node.listMessages(
-      { filter: { origin }, newestFirst: true, pageSize: MAX_RETAINED_RUMORS },
+      { filter: { origin: nodeNameOf(origin) }, newestFirst: true, pageSize: MAX_RETAINED_RUMORS },
       { signal: stop },
     );
     await model.enqueueUpdate(() => {
-      for (const { id, text } of messages) {
-        const rumor = model.rumors.find(rumorKey(origin, id));
-        if (rumor !== undefined) rumor.text = text;
+      for (const message of messages) {
+        const rumor = model.rumors.find(rumorKey(originOf(message), message.id));
+        if (rumor !== undefined) rumor.text = message.text;
       }
     });
   }

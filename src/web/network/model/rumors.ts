@@ -2,6 +2,7 @@
 // events the UI did not see, the data comes from ListRumors and GetRumor.
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
+import { originOf } from '../../../core/protocol/epoch.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import type { NodeLifecycleState, NodeTable } from './changes.js';
 
@@ -143,8 +144,11 @@ export class RumorTracker {
   }
 
   /** Stores the server's summary of a rumor. The summary includes a replica count but no arrival times. */
-  setSummary({ origin, id, text, node, publishTime, replicaCount }: NetworkRumor, nodes: NodeTable): TrackedRumor {
-    const record = this.intern(origin, id);
+  setSummary(
+    { origin, epoch, id, text, node, publishTime, replicaCount }: NetworkRumor,
+    nodes: NodeTable,
+  ): TrackedRumor {
+    const record = this.intern(originOf({ origin, epoch }), id);
     record.text = text || record.text;
     record.source = nodes.find(node);
     record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);

@@ -339,13 +339,16 @@ class Node:
         Raises:
             PeersterError: TIMED_OUT if the rumor does not arrive in time.
         """
-        self.await_rumors({sent.origin: sent.id}, timeout)
+        entry = pb.VersionVectorEntry(origin=sent.origin, epoch=sent.epoch, last_id=sent.id)
+        request = pb.AwaitRumorsRequest(version_vector=[entry], timeout=to.duration(timeout))
+        self._call(self._rpc.AwaitRumors, request, timeout=None)
 
     def await_rumors(self, version_vector: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
         """Waits until the node has every rumor in a version vector. An emulated network runs during the wait.
 
         Args:
-            version_vector: The highest required ID for each origin, for example ``{"alice": 3}``.
+            version_vector: The highest required ID for each origin, for example ``{"alice": 3}``. In a cluster, the
+                IDs refer to the latest epoch that this node has seen. Use ``await_message`` across restarts.
             timeout: Maximum time to wait, in seconds.
 
         Returns:

@@ -418,9 +418,12 @@ class NodeMessage(google.protobuf.message.Message):
     """The name of the node that accepted the message. Set only if the call addresses all nodes of a network with
     `peerster-node: *`.
     """
-    epoch: builtins.int
-    """A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-    uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
+    epoch: builtins.str
+    """The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
+
+    In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
+    Outside a cluster, the field is set only if the node belongs to a NetworkService network. It is then a shorter
+    decimal number that increases when the origin loses its state and reuses IDs.
     """
     @property
     def gap(self) -> global___Gap:
@@ -446,7 +449,7 @@ class NodeMessage(google.protobuf.message.Message):
         destination: builtins.str = ...,
         resume_token: builtins.str = ...,
         node: builtins.str = ...,
-        epoch: builtins.int | None = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "epoch", b"epoch", "gap", b"gap"]) -> builtins.bool: ...
     def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text"]) -> None: ...
@@ -469,16 +472,17 @@ class VersionVectorEntry(google.protobuf.message.Message):
     """The highest ID up to which every rumor from the origin is present. A value of 0 means that the first rumor is
     missing.
     """
-    epoch: builtins.int
-    """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
-    only if the node belongs to a NetworkService network.
+    epoch: builtins.str
+    """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). In a cluster, a version vector has one entry
+    per origin and epoch, and GetVersionVector lists each origin's latest epoch last. If a request omits the epoch, the
+    entry refers to the origin's latest known epoch.
     """
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         last_id: builtins.int = ...,
-        epoch: builtins.int | None = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
     def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin"]) -> None: ...
@@ -758,7 +762,7 @@ class ReplicationStall(google.protobuf.message.Message):
     origin: builtins.str
     """The name of the node that published the rumors."""
     epoch: builtins.str
-    """The epoch in which the rumors were published. Empty outside a cluster."""
+    """The epoch in which the rumors were published. Set only in a cluster."""
     peer: builtins.str
     """The gossip address (`ip:port`) of the peer that is furthest ahead."""
     last_id: builtins.int
@@ -779,7 +783,7 @@ class ReplicationStall(google.protobuf.message.Message):
         self,
         *,
         origin: builtins.str = ...,
-        epoch: builtins.str = ...,
+        epoch: builtins.str | None = ...,
         peer: builtins.str = ...,
         last_id: builtins.int = ...,
         peer_last_id: builtins.int = ...,
@@ -787,8 +791,9 @@ class ReplicationStall(google.protobuf.message.Message):
         cause: builtins.str = ...,
         description: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["duration", b"duration"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["cause", b"cause", "description", b"description", "duration", b"duration", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin", "peer", b"peer", "peer_last_id", b"peer_last_id"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "duration", b"duration", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "cause", b"cause", "description", b"description", "duration", b"duration", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin", "peer", b"peer", "peer_last_id", b"peer_last_id"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___ReplicationStall = ReplicationStall
 
@@ -862,7 +867,8 @@ class SendMessageRequest(google.protobuf.message.Message):
     request_id: builtins.str
     """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
     returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
-    and persists them if it has a data directory.
+    and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs returns a new
+    rumor ID, but no node delivers the message twice within its last 65,536 messages.
     """
     min_replicas: builtins.int
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
@@ -897,20 +903,26 @@ class SendMessageResponse(google.protobuf.message.Message):
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """The name of the node that published the message."""
     id: builtins.int
     """The ID that was assigned to the rumor. Always 0 for simple and private messages."""
     resume_token: builtins.str
     """An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages."""
+    epoch: builtins.str
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         id: builtins.int = ...,
         resume_token: builtins.str = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___SendMessageResponse = SendMessageResponse
 
@@ -964,6 +976,7 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
     FIRST_ID_FIELD_NUMBER: builtins.int
     LAST_ID_FIELD_NUMBER: builtins.int
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """The name of the node that published the messages."""
     first_id: builtins.int
@@ -972,6 +985,8 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
     """The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode."""
     resume_token: builtins.str
     """An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages."""
+    epoch: builtins.str
+    """The epoch in which the rumors were published (see `NodeMessage.epoch`). Set only in a cluster."""
     def __init__(
         self,
         *,
@@ -979,8 +994,11 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
         first_id: builtins.int = ...,
         last_id: builtins.int = ...,
         resume_token: builtins.str = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "first_id", b"first_id", "last_id", b"last_id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___BatchSendMessagesResponse = BatchSendMessagesResponse
 
@@ -2226,6 +2244,7 @@ class TraceEvent(google.protobuf.message.Message):
     FOUND_FIELD_NUMBER: builtins.int
     SEARCH_ID_FIELD_NUMBER: builtins.int
     SEARCH_END_REASON_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     kind: global___EventKind.ValueType
     """The type of the event."""
     peer: builtins.str
@@ -2260,6 +2279,8 @@ class TraceEvent(google.protobuf.message.Message):
     """The ID of the search. Set for EVENT_KIND_SEARCH_FINISHED and EVENT_KIND_SEARCH_ENDED."""
     search_end_reason: global___SearchEndReason.ValueType
     """The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED."""
+    epoch: builtins.str
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
     @property
     def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """The time at which the event occurred."""
@@ -2299,9 +2320,11 @@ class TraceEvent(google.protobuf.message.Message):
         found: global___SearchMatch | None = ...,
         search_id: builtins.int = ...,
         search_end_reason: global___SearchEndReason.ValueType = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["found", b"found", "gap", b"gap", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "chunk", b"chunk", "destination", b"destination", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "version_vector", b"version_vector"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "found", b"found", "gap", b"gap", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "chunk", b"chunk", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "version_vector", b"version_vector"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___TraceEvent = TraceEvent
 

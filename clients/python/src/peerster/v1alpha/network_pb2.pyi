@@ -2992,20 +2992,26 @@ class AcceptedEvent(google.protobuf.message.Message):
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
     SENDER_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """The name of the node that published the rumor."""
     id: builtins.int
     """The sequence number that the origin assigned to the rumor, starting at 1."""
     sender: builtins.str
     """The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself."""
+    epoch: builtins.str
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         id: builtins.int = ...,
         sender: builtins.str = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "origin", b"origin", "sender", b"sender"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "sender", b"sender"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___AcceptedEvent = AcceptedEvent
 
@@ -3141,20 +3147,26 @@ class RumorAtNode(google.protobuf.message.Message):
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
     NODE_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """Required. The name of the node that published the rumor."""
     id: builtins.int
     """Required. The ID of the rumor, starting at 1."""
     node: builtins.str
     """Required. The name of the node that is expected to receive the rumor."""
+    epoch: builtins.str
+    """Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch."""
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         id: builtins.int = ...,
         node: builtins.str = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "node", b"node", "origin", b"origin"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___RumorAtNode = RumorAtNode
 
@@ -3357,6 +3369,7 @@ class MissingRumors(google.protobuf.message.Message):
     REPLICAS_FIELD_NUMBER: builtins.int
     REPLICA_COUNT_FIELD_NUMBER: builtins.int
     OBSTACLES_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     node: builtins.str
     """The name of the node that is missing the rumors."""
     origin: builtins.str
@@ -3367,6 +3380,8 @@ class MissingRumors(google.protobuf.message.Message):
     """The ID of the last missing rumor."""
     replica_count: builtins.int
     """The total number of running nodes that have the first missing rumor."""
+    epoch: builtins.str
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
     @property
     def replicas(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """The names of up to 10 running nodes that have the first missing rumor."""
@@ -3385,8 +3400,11 @@ class MissingRumors(google.protobuf.message.Message):
         replicas: collections.abc.Iterable[builtins.str] | None = ...,
         replica_count: builtins.int = ...,
         obstacles: collections.abc.Iterable[global___Obstacle] | None = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "node", b"node", "obstacles", b"obstacles", "origin", b"origin", "replica_count", b"replica_count", "replicas", b"replicas"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "first_id", b"first_id", "last_id", b"last_id", "node", b"node", "obstacles", b"obstacles", "origin", b"origin", "replica_count", b"replica_count", "replicas", b"replicas"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___MissingRumors = MissingRumors
 
@@ -3447,6 +3465,7 @@ class NetworkRumor(google.protobuf.message.Message):
     TEXT_FIELD_NUMBER: builtins.int
     PUBLISH_TIME_FIELD_NUMBER: builtins.int
     REPLICA_COUNT_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """The origin name that the rumor carries."""
     id: builtins.int
@@ -3459,6 +3478,8 @@ class NetworkRumor(google.protobuf.message.Message):
     """
     replica_count: builtins.int
     """The number of running nodes that have the rumor."""
+    epoch: builtins.str
+    """The epoch in which the rumor was published (see `NodeMessage.epoch`). Set only in a cluster."""
     @property
     def publish_time(self) -> google.protobuf.duration_pb2.Duration:
         """The network time at which the rumor was published. Unset if the publication was not observed."""
@@ -3472,9 +3493,11 @@ class NetworkRumor(google.protobuf.message.Message):
         text: builtins.str = ...,
         publish_time: google.protobuf.duration_pb2.Duration | None = ...,
         replica_count: builtins.int = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["publish_time", b"publish_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "publish_time", b"publish_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___NetworkRumor = NetworkRumor
 
@@ -3539,6 +3562,7 @@ class GetRumorRequest(google.protobuf.message.Message):
     ID_FIELD_NUMBER: builtins.int
     PAGE_SIZE_FIELD_NUMBER: builtins.int
     PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     network: builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     origin: builtins.str
@@ -3549,6 +3573,8 @@ class GetRumorRequest(google.protobuf.message.Message):
     """Optional. The maximum number of arrivals to return. The default and the maximum are both 10,000."""
     page_token: builtins.str
     """Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned."""
+    epoch: builtins.str
+    """Optional. The epoch of the rumor in a cluster. The default is the origin's latest epoch."""
     def __init__(
         self,
         *,
@@ -3557,8 +3583,11 @@ class GetRumorRequest(google.protobuf.message.Message):
         id: builtins.int = ...,
         page_size: builtins.int = ...,
         page_token: builtins.str = ...,
+        epoch: builtins.str | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "network", b"network", "origin", b"origin", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "network", b"network", "origin", b"origin", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___GetRumorRequest = GetRumorRequest
 

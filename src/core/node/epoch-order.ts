@@ -1,0 +1,163 @@
+// Keeps a node's messages in order across its restarts in a cluster (T4 and T5 in docs/reference/protocol.md).
+//
+// The first message of an epoch names the previous epoch and its last ID. A receiver that is missing some of those
+// messages holds the first message without acknowledging it, and polls its neighbors. The later messages of the epoch
+// wait behind the first one like any other out-of-order rumors. If the polls bring no progress, the receiver skips the
+// missing messages and reports a gap.
+//
+// Invariant: a node that has accepted the first message of an epoch has accepted or skipped the messages that it names.
+
+import type { NodeComponents } from '../delivery/components.js';
+import { DEFAULT_ADDRESS_CHALLENGE } from '../delivery/statuses.js';
+import type { Peer } from '../protocol/context.js';
+import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
+import { LIMITS } from '../protocol/limits.js';
+import { type PreviousEpoch, type Rumor, type Status, want } from '../protocol/packet.js';
+import type { Timer } from '../protocol/timers.js';
+import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+
+/** The first message of an epoch, which is waiting for the end of the previous epoch. */
+interface HeldMessage {
+  readonly rumor: Rumor;
+  readonly from: Peer;
+  /** The origin of the previous epoch, and the message's description of that epoch. */
+  readonly previous: string;
+  readonly link: PreviousEpoch;
+  /** This node's next ID for `previous` at the last poll. */
+  nextId: number;
+  /** Number of polls that a neighbor has answered since `nextId` last changed. */
+  polls: number;
+  /** The value of `polls` when a neighbor last reported that it is ahead on `previous`. */
+  offeredAtPoll: number;
+  isPollAnswered: boolean;
+}
+
+interface EpochOrderHost {
+  /** Processes a message again that no longer has to wait. */
+  resume(rumor: Rumor, from: Peer): void;
+  /** Skips an origin's missing rumors below `nextId`. Returns false if the origin table has no room for the origin. */
+  skip(origin: string, nextId: number, from: Peer): boolean;
+}
+
+/** Holds the first message of each epoch until the node has the previous epoch. Created on first use. */
+export class EpochOrder implements Timer {
+  /** The held messages by origin, oldest first. */
+  private readonly held = new Map<string, HeldMessage>();
+  private checkedVersion = -1;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly host: EpochOrderHost,
+  ) {}
+
+  /** Holds an authentic rumor if it must wait for the previous epoch. Returns whether the rumor is held. */
+  hold(rumor: Rumor, from: Peer): boolean {
+    const link = rumor.cluster?.previous;
+    if (link === undefined || rumor.id < this.nextIdOf(rumor.origin)) return false;
+    const { context, vector } = this.parts;
+    const previous = joinOrigin(nodeNameOf(rumor.origin), link.epoch);
+    const nextId = this.nextIdOf(previous);
+    // This node's current epoch has not ended, so a message that names it is forged.
+    if (previous === context.origin || this.isSettled(previous, link)) return false;
+    if (this.held.has(rumor.origin)) return true;
+    if (this.held.size >= LIMITS.heldEpochs) {
+      this.held.delete(this.held.keys().next().value as string);
+      context.outbox.onLimit?.('heldEpochs');
+    }
+    this.held.set(rumor.origin, {
+      rumor,
+      from,
+      previous,
+      link,
+      nextId,
+      polls: 0,
+      offeredAtPoll: 0,
+      isPollAnswered: false,
+    });
+    if (!this.held.has(previous)) context.outbox.send(vector.withEntry(want(previous, nextId)), from);
+    context.timers.armBy(this, context.now + POLL_INTERVAL_MS);
+    return true;
+  }
+
+  /** Resumes the messages whose previous epochs are complete. */
+  release(): void {
+    const { rumors } = this.parts;
+    while (this.held.size > 0 && this.checkedVersion !== rumors.version) {
+      this.checkedVersion = rumors.version;
+      for (const { rumor, from, previous, link } of [...this.held.values()]) {
+        if (!this.isSettled(previous, link)) continue;
+        this.held.delete(rumor.origin);
+        this.host.resume(rumor, from);
+      }
+    }
+  }
+
+  /** Records the answer to a poll, which lists the neighbor's next ID for each origin that the poll asked about. */
+  onStatus({ want: wants, response }: Status): void {
+    if (response === undefined || this.held.size === 0) return;
+    const nextIds = new Map(wants.map(({ identifier, nextId }) => [identifier, nextId]));
+    for (const message of this.held.values()) {
+      const nextId = nextIds.get(message.previous);
+      if (nextId === undefined) continue;
+      message.isPollAnswered = true;
+      if (nextId > this.nextIdOf(message.previous)) message.offeredAtPoll = message.polls;
+    }
+  }
+
+  fire(now: number): void {
+    // In a chain of held messages, only the oldest epoch is missing. The others wait for it.
+    const waiting = [...this.held.values()].filter(({ previous }) => !this.held.has(previous));
+    for (const message of waiting) if (this.hasTimedOut(message)) this.giveUp(message);
+    this.poll(waiting.filter(({ rumor }) => this.held.has(rumor.origin)));
+    this.release();
+    // If no message is waiting for a missing epoch, the remaining ones are forged and name each other.
+    if (waiting.length === 0) this.held.clear();
+    if (this.held.size > 0) this.parts.context.timers.arm(this, now + POLL_INTERVAL_MS);
+  }
+
+  /** Counts the last poll and returns whether the wait is over. Unanswered polls do not count. */
+  private hasTimedOut(message: HeldMessage): boolean {
+    const nextId = this.nextIdOf(message.previous);
+    if (nextId !== message.nextId) Object.assign(message, { nextId, polls: 0, offeredAtPoll: 0 });
+    else if (message.isPollAnswered) message.polls++;
+    message.isPollAnswered = false;
+    return message.polls - message.offeredAtPoll >= MAX_POLLS_WITHOUT_OFFER || message.polls >= MAX_POLLS;
+  }
+
+  private giveUp({ rumor, from, previous, link }: HeldMessage): void {
+    this.held.delete(rumor.origin);
+    if (this.host.skip(previous, link.lastId + 1, from)) this.host.resume(rumor, from);
+  }
+
+  /** Asks the neighbors for their next IDs. An answer that is ahead makes the delivery layer request the rumors. */
+  private poll(waiting: readonly HeldMessage[]): void {
+    if (waiting.length === 0) return;
+    const { context, peers, vector } = this.parts;
+    const wants = waiting.slice(0, MAX_STATUS_ENTRIES).map(({ previous, nextId }) => want(previous, nextId));
+    const poll = { ...vector.withEntries(wants), challenge: DEFAULT_ADDRESS_CHALLENGE };
+    const polled = new Set(waiting.map(({ from }) => from).filter((peer) => peers.has(peer)));
+    for (let at = 0; at < peers.count && polled.size < MAX_POLLED_PEERS; at++) polled.add(peers.at(at));
+    for (const peer of polled) context.outbox.send(poll, peer);
+  }
+
+  /** Returns whether there is nothing to wait for, because the previous epoch is complete or has expired. */
+  private isSettled(previous: string, { lastId, publishedAt }: PreviousEpoch): boolean {
+    const { rumors } = this.parts;
+    if (rumors.find(previous) !== undefined) return this.nextIdOf(previous) > lastId;
+    return rumors.declines(previous, lastId + 1) || (publishedAt > 0 && rumors.expiry?.isOld(publishedAt) === true);
+  }
+
+  private nextIdOf(origin: string): number {
+    return this.parts.rumors.nextIdOf(origin);
+  }
+}
+
+const POLL_INTERVAL_MS = 1_000;
+/** Number of answered polls after which a node gives up if no neighbor has any of the missing messages. */
+const MAX_POLLS_WITHOUT_OFFER = 5;
+/**
+ * Number of answered polls without progress after which a node gives up although a neighbor reports the messages. The
+ * number is high because the neighbor may be busy sending a long backlog of other origins.
+ */
+const MAX_POLLS = 300;
+const MAX_POLLED_PEERS = 64;

@@ -1,0 +1,25 @@
+// Presents a node's version vector to clients, which refer to origins by node name and, optionally, by epoch.
+
+import { isEpoch, joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
+import type { Want } from '../../core/protocol/packet.js';
+import type { NodeView } from './node-control.js';
+
+/** A client's reference to the rumors of an origin up to and including `lastId`. */
+export interface RequestedRumors {
+  /** The name of the node that published the rumors. */
+  readonly origin: string;
+  readonly epoch?: string | undefined;
+  readonly lastId: number;
+}
+
+/** Returns the version vector. In a cluster, earlier epochs come first, so that a map by name keeps the latest one. */
+export function listVersionVector(node: NodeView): readonly Want[] {
+  const rank = ({ identifier }: Want): number =>
+    Number(resolveOrigin(node, { origin: nodeNameOf(identifier) }) === identifier);
+  return node.vector().toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** Returns the origin that a client refers to. Without an epoch, this is the node's latest known epoch. */
+export function resolveOrigin(node: NodeView, { origin, epoch = '' }: Omit<RequestedRumors, 'lastId'>): string {
+  return isEpoch(epoch) ? joinOrigin(origin, epoch) : (node.latestOriginOf?.(origin) ?? origin);
+}

@@ -1,0 +1,29 @@
+// @module-tag real-time
+// Tests how the API presents the epochs of a cluster.
+
+import { expect, onTestFinished, test } from 'vitest';
+import { Node } from '../../../clients/typescript/src/index.js';
+import { startNode } from './test-nodes.js';
+
+test('a node that restarts with the same seed gets a new epoch, and a retry after the restart is delivered once', async () => {
+  const bob = await startNode('Bob', { cluster: 'red' });
+  const run = async (text: string) => {
+    const ann = await startNode('Ann', { cluster: 'red', seed: 1, uiPort: 0, peers: [bob] });
+    const client = Node.connect(ann.uiAddress as string);
+    onTestFinished(() => client.close());
+    await client.send('pay', { requestId: 'r' });
+    const sent = await client.send(text);
+    await bob.awaitMessage(sent);
+    await ann.close();
+    return sent;
+  };
+  const [first, second] = [await run('one'), await run('two')];
+  expect(first.epoch).toMatch(/^[0-9a-f]{16}$/);
+  expect(second.epoch).not.toBe(first.epoch);
+  expect(bob.messages()).toMatchObject([
+    { origin: 'Ann', epoch: first.epoch, id: 1, text: 'pay' },
+    { origin: 'Ann', epoch: first.epoch, id: 2, text: 'one' },
+    { origin: 'Ann', epoch: second.epoch, id: 2, text: 'two' },
+  ]);
+  expect(bob.versionVector()).toEqual({ Ann: 2 });
+});

@@ -1,0 +1,185 @@
+// Tests the epochs of a cluster: order across restarts, gaps, retried requests, and routes and keys by node name
+// (section T of docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import { epochOf, joinOrigin, nodeNameOf } from '../../src/core/protocol/epoch.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
+import {
+  addressValidationStatus,
+  type ClusterFields,
+  type Rumor,
+  rumor,
+  STANDARD_CAPABILITIES,
+  want,
+} from '../../src/core/protocol/packet.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
+import { decode, encode, encodedSize } from '../../src/wire/codec.js';
+import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
+import { StorageHarness } from '../node/storage/storage-harness.js';
+import { dropsOf, NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
+
+const [a, b] = [peer(1), peer(2)];
+const epoch = (run: number): string => run.toString(16).padStart(16, '0');
+const ann = (run: number): string => joinOrigin('Ann', epoch(run));
+const keys = new EmulatedSignatures(1);
+
+function member(options: NodeHarnessOptions = {}): NodeHarness {
+  return new NodeHarness({
+    cluster: 'red',
+    peers: [a, b],
+    ...options,
+    settings: { extensions: 1, ...options.settings },
+  });
+}
+
+/** Returns a message from one of Ann's runs. Its payload is `<run>.<id>`, and later runs have later times. */
+function message(run: number, id: number, fields: Partial<ClusterFields> = {}, text = `${run}.${id}`): Rumor {
+  const cluster = { publishedAt: VIRTUAL_EPOCH_MS - 100 + run, requestId: '', requestIndex: 0, previous: undefined };
+  return rumor(ann(run), id, text, undefined, { ...cluster, ...fields });
+}
+
+function after(run: number, lastId: number, publishedAt = VIRTUAL_EPOCH_MS): Partial<ClusterFields> {
+  return { previous: { epoch: epoch(run), lastId, publishedAt } };
+}
+
+/** Returns the payloads and gaps that a client of the node sees. */
+function delivered({ node: { log } }: NodeHarness): string[] {
+  return Array.from({ length: log.next - log.oldest }, (_, at) => log.at(log.oldest + at))
+    .filter(({ isRetry }) => isRetry !== true)
+    .map(({ kind, firstId, id, text }) => (kind === 'gap' ? `gap ${firstId}-${id}` : text));
+}
+
+/** Lets `seconds` pass, during which a neighbor answers every poll with its next ID for `origin`. */
+function answerPolls(node: NodeHarness, origin: string, nextId: number, seconds: number): void {
+  const answer = { ...addressValidationStatus(undefined, 1, STANDARD_CAPABILITIES), want: [want(origin, nextId)] };
+  for (let second = 0; second < seconds; second++) node.receive(a, answer).wait(1_000);
+}
+
+describe('the order of epochs', () => {
+  test('a node delivers the previous epochs before the first message of a later epoch', () => {
+    const node = member().receive(a, message(3, 1, after(2, 1)), message(3, 2), message(2, 1, after(1, 2)));
+    expect(delivered(node.receive(b, message(1, 1)))).toEqual(['1.1']);
+    expect(delivered(node.receive(b, message(1, 2)))).toEqual(['1.1', '1.2', '2.1', '3.1', '3.2']);
+  });
+
+  test('a node reports a gap if no neighbor has the previous epoch, and still delivers messages beyond its last ID', () => {
+    const node = member().receive(a, message(1, 1), message(2, 1, after(1, 3)));
+    answerPolls(node, ann(1), 1, 6);
+    node.receive(b, message(1, 2), message(1, 3), message(1, 4), message(1, 4));
+    expect(delivered(node)).toEqual(['1.1', 'gap 2-3', '2.1', '1.4']);
+  });
+
+  test('a node keeps waiting while it is partitioned or a neighbor offers the previous epoch, but not forever', () => {
+    const node = member().receive(a, message(2, 1, after(1, 1)));
+    answerPolls(node.wait(600_000), ann(1), 2, 290);
+    expect(delivered(node)).toEqual([]);
+    answerPolls(node, ann(1), 2, 20);
+    expect(delivered(node)).toEqual(['gap 1-1', '2.1']);
+  });
+
+  test('a node does not wait for a previous epoch that has expired', () => {
+    expect(delivered(member().receive(a, message(2, 1, after(1, 5, 1))))).toEqual(['2.1']);
+  });
+
+  test('forged epochs that name each other are discarded', () => {
+    const node = member().receive(a, message(1, 1, after(2, 1)), message(2, 1, after(1, 1)));
+    expect(delivered(node.wait(2_000).receive(a, message(1, 1)))).toEqual(['1.1']);
+  });
+
+  test.each([
+    ['a short epoch', rumor(joinOrigin('Ann', 'abc'), 1, 'x')],
+    ['an epoch without a name', rumor(joinOrigin('', epoch(1)), 1, 'x')],
+    ['itself as the previous epoch', message(1, 1, after(1, 1))],
+    ['a previous epoch without messages', message(2, 1, after(1, 0))],
+    ['a long request ID', message(1, 1, { requestId: 'r'.repeat(LIMITS.requestIdLength + 1) })],
+  ])('a node drops and counts a rumor with %s', (_, invalid) => {
+    expect(dropsOf(member().receive(a, invalid))).toEqual(['bad-epoch']);
+  });
+
+  test('the cluster fields survive encoding', () => {
+    const sent = message(2, 1, { ...after(1, 300), requestId: 'é'.repeat(100), requestIndex: 7 });
+    expect(decode(encode(sent, 'course'), 'course')).toEqual(sent);
+    expect(encodedSize(sent)).toBe(encode(sent, 'course').length);
+  });
+});
+
+describe('a restarted member', () => {
+  const start = (disk: TestLogDisk, run: number) =>
+    new StorageHarness(disk, { seed: run, cluster: 'red', epoch: epoch(run) });
+
+  test('publishes from ID 1 without waiting for its peers', () => {
+    const { node } = member({ settings: { idRecoveryTimeout: 200 } });
+    expect(node.isSettled).toBe(true);
+    const { origin, id } = node.publish('x').entry;
+    expect([nodeNameOf(origin), epochOf(origin).length, id]).toEqual(['Me', 16, 1]);
+  });
+
+  test('names the last epoch that has messages in its first message only', () => {
+    const disk = new TestLogDisk();
+    const first = start(disk, 1);
+    first.node.publish('one', 'two');
+    first.close();
+    const second = start(disk, 2);
+    second.node.run((node) => node.issueRoute());
+    second.close();
+    const links = start(disk, 3).node.run((node) =>
+      ['x', 'y'].map((text) => node.publish(text).entry.cluster?.previous),
+    );
+    expect(links).toEqual([after(1, 2).previous, undefined]);
+  });
+
+  test('keeps hiding a retry and recognizes further retries', () => {
+    const disk = new TestLogDisk();
+    const pay = (run: number) => message(run, 1, { requestId: 'r' }, 'pay');
+    const first = start(disk, 8);
+    first.node.receive(a, pay(1), pay(2));
+    first.close();
+    expect(delivered(start(disk, 9).node.receive(a, pay(3)))).toEqual(['pay']);
+  });
+});
+
+test('a retried request is delivered once, but a different payload, batch index or node name is not a retry', () => {
+  const request = { requestId: 'r' };
+  const fromBob = { ...message(1, 1, request, 'pay'), origin: joinOrigin('Bob', epoch(1)) };
+  const node = member().receive(a, message(1, 1, request, 'pay'), message(2, 1, request, 'pay'));
+  expect([delivered(node), node.node.nextId(ann(2))]).toEqual([['pay'], 2]);
+  node.receive(a, message(2, 2, { ...request, requestIndex: 1 }, 'pay'), message(3, 1, request, 'other'), fromBob);
+  expect(delivered(node)).toEqual(['pay', 'pay', 'other', 'pay']);
+});
+
+test('the route to a node follows its latest epoch', () => {
+  const node = member().receive(a, message(1, 1), message(1, 2)).receive(b, message(2, 1)).receive(a, message(1, 3));
+  expect(node.node.routes.list()).toEqual([{ destination: 'Ann', nextHop: b, id: 1 }]);
+});
+
+describe('signatures in a cluster', () => {
+  const signed = (plain: Rumor, signer: string): Rumor => {
+    const { signatures } = keys.open(signer);
+    return signatures.sign(plain, { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key });
+  };
+  const verifier = (trusted?: ReadonlyMap<string, Uint8Array>) =>
+    member({ settings: { signatures: 1 }, signing: (name) => ({ ...keys.open(name), keys: trusted }) });
+
+  test.each([
+    ['its first key', undefined],
+    ['its trusted key', new Map([['Ann', keys.open('Ann').signatures.key]])],
+  ])('every epoch of a node must be signed with %s', (_, trusted) => {
+    const node = verifier(trusted).receive(a, signed(message(1, 1), 'Ann'));
+    node.receive(a, signed(message(2, 1, after(1, 9)), 'Eve'), message(3, 1), signed(message(4, 1), 'Ann'));
+    answerPolls(node, ann(1), 1, 10);
+    expect(delivered(node)).toEqual(['1.1', '4.1']);
+  });
+
+  test('a signed first message waits for the previous epoch', () => {
+    const node = verifier().receive(a, signed(message(2, 1, after(1, 1)), 'Ann'));
+    expect(delivered(node.receive(a, signed(message(1, 1), 'Ann')))).toEqual(['1.1', '2.1']);
+  });
+
+  test('a forged signature under a new epoch does not mute a node that does not sign', () => {
+    const node = verifier()
+      .receive(a, message(1, 1))
+      .receive(b, signed(message(2, 1), 'Eve'));
+    expect(delivered(node.receive(a, message(1, 2), message(3, 1)))).toEqual(['1.1', '2.1', '1.2', '3.1']);
+  });
+});

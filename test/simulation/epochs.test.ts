@@ -1,0 +1,73 @@
+// Checks a cluster in which one node restarts many times and publishes in every run.
+
+import { expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { settings } from '../../src/core/protocol/settings.js';
+import { linksBetween } from '../support/graphs.js';
+import { Simulator } from '../support/simulator.js';
+import { IS_THOROUGH } from '../support/thorough.js';
+
+const DISKS = {
+  syncLatency: { min: 1, max: 1 },
+  powerLoss: 0,
+  bitFlips: 0,
+  syncErrors: 0,
+  capacity: Number.POSITIVE_INFINITY,
+  retentionSize: Number.POSITIVE_INFINITY,
+};
+
+function openLine(strategy: 'tree' | 'mongering', disks?: typeof DISKS): Simulator {
+  const links = linksBetween(3, [0, 1, 1, 2]);
+  return new Simulator({
+    links,
+    seed: 1,
+    settings: settings({}),
+    cluster: 'red',
+    strategyFactory: BUILT_IN_STRATEGIES[strategy],
+    disks,
+  });
+}
+
+function restartAndPublish(network: Simulator, texts: readonly string[]): void {
+  network.stopNode(0);
+  network.startNode(0, 'lost');
+  for (const text of texts) network.publish(0, text);
+  network.run(10);
+}
+
+/** Returns the number of bytes that the network sends in a minute, once it has settled. */
+function measureIdleBytes(network: Simulator): number {
+  const sent = () => Object.values(network.counters.byKind).reduce((sum, { bytesOut }) => sum + bytesOut, 0);
+  network.run(60_000);
+  const before = sent();
+  network.run(60_000);
+  return sent() - before;
+}
+
+const RESTARTS = IS_THOROUGH ? 1_000 : 100;
+
+test(`${RESTARTS} restarts do not increase idle traffic`, () => {
+  const network = openLine('tree');
+  for (const node of [0, 1, 2]) network.publish(node, 'hello');
+  const baseline = measureIdleBytes(network);
+  for (let run = 1; run <= RESTARTS; run++) {
+    restartAndPublish(network, [`${run}`]);
+    if (run === 10 || run === RESTARTS)
+      expect(measureIdleBytes(network), `${run} restarts`).toBeLessThanOrEqual(baseline);
+  }
+  expect([0, 1, 2].map((node) => network.node(node).log.end)).toEqual(new Array(3).fill(RESTARTS + 3));
+});
+
+test.each(['tree', 'mongering'] as const)(
+  'with %s, a late node receives many epochs in order without gaps',
+  (strategy) => {
+    const network = openLine(strategy, DISKS);
+    network.stopNode(2);
+    const runs = Array.from({ length: IS_THOROUGH ? 1_000 : 120 }, (_, run) => [`${run}a`, `${run}b`]);
+    for (const texts of runs) restartAndPublish(network, texts);
+    network.startNode(2, 'lost');
+    const { log } = network.node(2);
+    network.runUntil(() => log.end >= runs.flat().length, 30_000);
+    expect(Array.from({ length: log.end }, (_, position) => log.at(position).text)).toEqual(runs.flat());
+  },
+);
