@@ -69,14 +69,14 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'a peer that lacks all rumors of an origin gets none of them',
     'delivery/vector-comparison.ts',
-    'if (count <= 0 || from < origin.firstRetainedId) return;',
-    'if (count <= 0 || from < origin.firstRetainedId || (from === 1 && shouldMutate())) return;',
+    'if (count <= 0) return;',
+    'if (count <= 0 || (from === 1 && shouldMutate())) return;',
   ),
   coreMutant(
     'a peer that lacks a single rumor does not get it',
     'delivery/vector-comparison.ts',
-    'if (count <= 0 || from < origin.firstRetainedId) return;',
-    'if (count <= 0 || from < origin.firstRetainedId || (count === 1 && shouldMutate())) return;',
+    'if (count <= 0) return;',
+    'if (count <= 0 || (count === 1 && shouldMutate())) return;',
   ),
   coreMutant(
     'a neighbor that is added later is ignored',
