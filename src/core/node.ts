@@ -363,9 +363,12 @@ export class Node {
     return this.parts.rumors.version;
   }
 
-  /** Returns the ID of the next rumor that this node expects from an origin, which is 1 for an unknown origin. */
+  /**
+   * Returns the ID of the next rumor that this node expects from an origin, even if the origin has been evicted or has
+   * expired. The result is 1 for an unknown origin.
+   */
   nextId(origin: string): number {
-    return this.parts.rumors.find(origin)?.nextId ?? 1;
+    return this.parts.rumors.nextIdOf(origin);
   }
 
   /** Returns the origin of the named node's latest known epoch, or the name itself if no epoch is known. */
@@ -676,8 +679,9 @@ export class Node {
   }
 
   private challengeResponseFor({ challenge, want: requested, scope }: Status): Status {
-    const entries =
-      scope.kind === 'listed' ? requested.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
+    // A removed origin counts as unknown, because this node cannot send its rumors.
+    const entryOf = ({ identifier }: Want): Want => this.parts.rumors.find(identifier)?.want ?? want(identifier, 1);
+    const entries = scope.kind === 'listed' ? requested.map(entryOf) : [];
     return { ...addressValidationStatus(undefined, challenge, this.parts.vector.capabilities), want: entries };
   }
 

@@ -4,7 +4,15 @@ import type { DisseminationFactory } from '../../src/core/dissemination/built-in
 import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
-import { type Packet, type Rumor, type Status, status, type Want, want } from '../../src/core/protocol/packet.js';
+import {
+  type Packet,
+  type Rumor,
+  rumor,
+  type Status,
+  status,
+  type Want,
+  want,
+} from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type SettingName, settings } from '../../src/core/protocol/settings.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
@@ -117,6 +125,14 @@ export class NodeHarness {
     const value = command(this.node.advanceTo(this.now));
     this.node.endIteration();
     return value;
+  }
+
+  /** Returns whether an origin has been replaced by a tombstone, by offering its first rumor again. */
+  hasRemoved(origin: string, from: Peer): boolean {
+    const events = this.clear()
+      .receive(from, rumor(origin, 1, ''))
+      .takeEvents('dropped');
+    return events.some(({ reason }) => reason === 'duplicate');
   }
 
   publish(...texts: readonly string[]): this {

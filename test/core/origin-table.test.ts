@@ -117,14 +117,14 @@ describe('expiring origins', () => {
 
   test('an old origin is removed only after its last message has left the log', () => {
     const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 0));
-    expect(node.wait(2 * AGE_MS).node.nextId(ANN)).toBe(2);
-    expect(node.publish('x', 'y').wait(AGE_MS).node.nextId(ANN)).toBe(1);
+    expect(node.wait(2 * AGE_MS).hasRemoved(ANN, a)).toBe(false);
+    expect(node.publish('x', 'y').wait(AGE_MS).hasRemoved(ANN, a)).toBe(true);
   });
 
   test('a publication time in the future does not postpone the expiry', () => {
     const node = member('Me', a, { maxLogEntries: 2 }).receive(a, message(1, 1e10)).publish('x', 'y');
-    expect(node.wait(AGE_MS / 2).node.nextId(ANN)).toBe(2);
-    expect(node.wait(AGE_MS).node.nextId(ANN)).toBe(1);
+    expect(node.wait(AGE_MS / 2).hasRemoved(ANN, a)).toBe(false);
+    expect(node.wait(AGE_MS).hasRemoved(ANN, a)).toBe(true);
   });
 
   test('an expired origin that publishes again continues without a gap', () => {

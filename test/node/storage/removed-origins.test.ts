@@ -74,6 +74,6 @@ test('a restart does not reset the age of an origin', () => {
   first.node.receive(a, rumor(bob, 1, '', undefined, fields));
   first.close();
   const { node } = new StorageHarness(disk, options);
-  expect(node.wait(1_000).node.nextId(bob)).toBe(2);
-  expect(node.wait(3_000).node.nextId(bob)).toBe(1);
+  expect(node.wait(1_000).hasRemoved(bob, a)).toBe(false);
+  expect(node.wait(3_000).hasRemoved(bob, a)).toBe(true);
 });
