@@ -7,6 +7,8 @@ import { Capability, type HistoryRange, historyStatus, type Packet, rumor } from
 import { gapOf } from '../../src/core/rumors/log.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { decode, encode } from '../../src/wire/codec.js';
+import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
+import { StorageHarness } from '../node/storage/storage-harness.js';
 import { FakeDurableLog } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
 
@@ -233,6 +235,27 @@ describe('history', () => {
     const node = extended().receive(a, ...malformed.map((ranges) => historyStatus('offer', ranges, CAPABILITIES)));
     expect(dropsOf(node)).toEqual(malformed.map(() => 'bad-status'));
   });
+});
+
+test.each([
+  ['an unsigned', undefined],
+  ['a signed', keys],
+])('a joiner receives everything that a neighbor retains on disk of %s origin', (_, signingKeys) => {
+  const network = new Network(signingKeys === undefined ? {} : SIGNED);
+  const settings = { extensions: 1, antiEntropy: 1_000, maxLogEntries: 8 };
+  const ann = new StorageHarness(new TestLogDisk(), { seed: 1, settings, ...(signingKeys && { keys: signingKeys }) });
+  for (let count = 0; count < 200; count++) {
+    ann.node.publish(`message ${count} `.repeat(40));
+    ann.runTimers();
+  }
+  const first = ann.storage.archive.firstId('Ann');
+  network.nodes.set(a, ann.node);
+  const joiner = network.start(b, { peers: [a] });
+  network.run(10_000, () => ann.runTimers());
+  const [gap, ...ids] = idsOf(joiner);
+  expect(first).toBeLessThan(170);
+  expect(gap).toMatch(`1-${first - 1} `);
+  expect(ids).toEqual(Array.from({ length: 201 - first }, (_, index) => first + index));
 });
 
 /** Returns three signed messages of an origin. */

@@ -53,6 +53,9 @@ describe('file commands', () => {
     expect(bob.stdout).toContain('DOWNLOADING metafile of film from alice\n');
     expect(bob.stdout).toContain('DOWNLOADING film chunk 641 from alice\n');
     expect(bob.stdout).toContain('RECONSTRUCTED file film\n');
+    expect((await runCommand('unshare', 'film', ...atBob)).lines).toEqual(['deleted film']);
+    expect((await runCommand('files', ...atBob)).lines.slice(1)).toEqual([expect.stringMatching(/^note /)]);
+    expect(readdirSync(join(directory, 'got')).sort()).toEqual(['film', 'note']);
   });
 
   test('a download resumes after the node is killed and restarted with the same data directory', async () => {
@@ -88,7 +91,13 @@ describe('file commands', () => {
     const requested = again.lines.filter((line) => line.startsWith('DOWNLOADING film chunk'));
     expect(requested.length).toBeLessThan(244);
     await again.stop();
-    expect(readdirSync(join(directory, 'data')).sort()).toEqual(['chunks', 'chunks.index', 'log', 'log.progress']);
+    expect(readdirSync(join(directory, 'data')).sort()).toEqual([
+      'chunks',
+      'chunks.index',
+      'files',
+      'log',
+      'log.progress',
+    ]);
     expect(readdirSync(directory).sort()).toEqual(['data', 'film', 'got']);
   });
 
@@ -108,6 +117,7 @@ describe('file commands', () => {
     const failing = [
       [['share', join(directory, 'nothing')], 1, /ENOENT/],
       [['share', '--shared', 'nothing'], 1, /: no such file/],
+      [['unshare', 'nothing'], 1, /has no file named nothing/],
       [['download', 'xyz'], 2, /must be 64 hex digits/],
       [['download', hash], 1, /: no known source for/],
       [['download', hash, '--from', 'bob'], 1, /no route to bob/],

@@ -13,7 +13,12 @@ export const NODE = [
     'for (const { bytes, host, port } of datagrams) this.onDatagram(bytes, host, port);',
     'void datagrams;',
   ],
-  ['failed-start-leaves-volume-open', 'udp/open-udp-node.ts', 'if (volume !== undefined) closeVolume(volume);', ''],
+  [
+    'failed-start-leaves-volume-open',
+    'udp/open-udp-node.ts',
+    'if (storedFiles !== undefined) closeVolume(storedFiles.volume);',
+    '',
+  ],
   ['default-sync-mode-is-interval', 'udp/open-udp-node.ts', "options.sync ?? 'always'", "options.sync ?? 'interval'"],
   [
     'working-peer-is-dropped-with-its-dns-record',

@@ -127,10 +127,8 @@ async function unshareFile(file: string, flags: NodeClientFlags, io: Io): Promis
   await withNodeConnection(flags, async (node) => {
     if (/^[0-9a-f]{64}$/i.test(file)) return node.deleteFile(file);
     const files = await node.files();
-    const name = findEquivalentName(
-      file,
-      files.map((each) => each.name),
-    );
+    const names = files.map((each) => each.name);
+    const name = names.includes(file) ? file : findEquivalentName(file, names);
     const found = files.find((each) => each.name === name);
     if (found === undefined)
       throw new PeersterError(

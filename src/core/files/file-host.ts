@@ -30,8 +30,8 @@ export interface FileHost {
   /** The files that the node had before it restarted, in the order in which they were added. */
   readonly restoredFiles: readonly LocalFile[];
   /**
-   * Reports that a name now refers to `file`, or to no file. The host persists the change. If the name referred to other
-   * content before, the host later frees the blocks that `FileSharing.listUsedMetahashes` does not lead to.
+   * Reports that a name now refers to `file`, or to no file. The host persists the change. If the name had other
+   * content before, the host later frees the blocks that no file in `FileSharing.listUsedMetahashes` uses.
    */
   recordFile(name: string, file: LocalFile | undefined): void;
   /** Returns the 32-byte SHA-256 hash of `bytes`. */

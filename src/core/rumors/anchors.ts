@@ -13,6 +13,8 @@ import { MAX_SERIES_LENGTH } from './signatures.js';
  */
 export function findAnchor(origin: Origin, wantedId: number): Rumor | 'loading' | undefined {
   const isRetained = (id: number): boolean => id >= origin.firstRetainedId && id < origin.nextId;
+  // The disk is read forward. Request the lowest ID first, so that one read covers the whole backward search.
+  origin.get(Math.max(origin.firstRetainedId, Math.min(wantedId, origin.nextId) - MAX_SERIES_LENGTH));
   for (let id = Math.min(wantedId, origin.nextId) - 1, left = MAX_SERIES_LENGTH; left > 0; id--, left--) {
     const rumor = origin.get(id);
     if (rumor === undefined && isRetained(id)) return 'loading';

@@ -84,7 +84,7 @@ export class BlockStore {
     this.savedSlots = volume.slots;
   }
 
-  /** Whether the store can accept more blocks. False while too many pages are waiting to be written, and during a compaction. */
+  /** Whether the store can accept more blocks. False during a compaction and while too many pages are unsaved. */
   get hasCapacity(): boolean {
     return this.compaction === undefined && this.unsavedPages < MAX_UNSAVED_PAGES;
   }

@@ -198,7 +198,7 @@ class Journal {
     this.unsaved = [];
   }
 
-  /** Atomically replaces all records with those of `blocks`, whose slots must be mapped onto 0 to `count - 1`. */
+  /** Atomically replaces all records. `newSlotOf` must map the slots of `blocks` onto 0 to `count - 1`. */
   async replace(blocks: BlockIndex, count: number, newSlotOf: (slot: number) => number): Promise<void> {
     const records = Buffer.alloc(count * RECORD_BYTES);
     blocks.forEach((hash, { slot, bytes }) => {
