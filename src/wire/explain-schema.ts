@@ -86,7 +86,7 @@ export const GOSSIP_SCHEMA = {
     30: ['history', 'History'],
     35: ['receipt', 'Receipt'],
   },
-  History: { 1: ['kind', 'uint32'], 2: ['ranges', 'HistoryRange'], 3: ['after', 'text'] },
+  History: { 1: ['kind', 'uint32'], 2: ['ranges', 'HistoryRange'], 3: ['after', 'text'], 4: ['age', 'uint32'] },
   HistoryRange: {
     1: ['origin', 'text'],
     2: ['first_id', 'uint32'],

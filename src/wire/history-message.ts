@@ -21,7 +21,8 @@ export const HISTORY_KINDS: readonly HistoryMessage['kind'][] = ['offer', 'query
 const KIND = 0x08;
 const RANGES = 0x12;
 const AFTER = 0x1a;
-const KNOWN = 0b1110;
+const AGE = 0x20;
+const KNOWN = 0b1_1110;
 
 const ORIGIN = 0x0a;
 const FIRST_ID = 0x10;
@@ -36,16 +37,18 @@ export function readHistory(reader: ProtobufReader, rumors: RumorCodec): History
   const ranges: HistoryRange[] = [];
   let number = 0;
   let after = '';
+  let age = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === KIND) number = reader.uint32();
     else if (tag === RANGES) ranges.push(readRange(reader, rumors));
     else if (tag === AFTER) after = reader.name();
+    else if (tag === AGE) age = reader.uint32();
     else reader.skip(tag, KNOWN);
   }
   reader.leave(outer);
   const kind = HISTORY_KINDS[number];
-  return kind && { kind, ranges, after };
+  return kind && { kind, ranges, after, age };
 }
 
 function readRange(reader: ProtobufReader, rumors: RumorCodec): HistoryRange {
@@ -86,5 +89,6 @@ export function writeHistory(history: HistoryMessage, rumors: RumorCodec, target
     if (publishedAt !== undefined) end = writeUintField(target, end, PUBLISHED_AT, publishedAt);
     end = endLengthDelimitedField(target, body, end);
   }
-  return history.after === '' ? end : writeTextField(target, end, AFTER, history.after);
+  if (history.after !== '') end = writeTextField(target, end, AFTER, history.after);
+  return history.age === 0 ? end : writeUintField(target, end, AGE, history.age);
 }

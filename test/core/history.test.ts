@@ -121,10 +121,12 @@ describe.each<[string, NodeHarnessOptions]>([
   ])('a joiner with joinHistory=%i declines older history and receives a new message', (joinHistory, expected) => {
     const network = new Network(defaults);
     const ann = publish(network.start(a, { name: 'Ann' }), 10);
+    network.run(1_000);
     const joiner = network.start(b, { peers: [a], settings: { joinHistory } });
-    network.run(200);
+    // The message is published before the neighbor has answered the joiner.
+    network.run(LATENCY_MS);
     ann.publish('new');
-    network.run(800);
+    network.run(1_000);
     expect(idsOf(joiner)).toEqual(expected);
   });
 

@@ -75,9 +75,8 @@ export class History implements Timer {
     private readonly verifier: RumorVerifier | undefined,
   ) {}
 
-  receive({ kind, ranges, after }: HistoryMessage, from: Peer): void {
-    const { context, vector, settings } = this.parts;
-    if (kind === 'list') context.outbox.send(vector.part(after, undefined, settings.maxStatusPartBytes), from);
+  receive({ kind, ranges, after, age }: HistoryMessage, from: Peer): void {
+    if (kind === 'list') this.onList(after, age, from);
     else if (kind === 'query') this.onQuery(ranges, from);
     else if (kind === 'fetch') for (const range of ranges) this.onFetch(range, from);
     else for (const range of ranges) this.onAnswer(range, from, kind === 'start');
@@ -107,6 +106,22 @@ export class History implements Timer {
   }
 
   // Serving neighbors.
+
+  /** Sends a page of the version vector as it was `age` milliseconds ago, when the peer started to join. */
+  private onList(after: string, age: number, from: Peer): void {
+    const { context, peers, rumors, settings, vector } = this.parts;
+    if (peers.isUnvalidated(from)) return;
+    const { log } = rumors;
+    const earlierIds = new Map<string, number>();
+    for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - MAX_REWOUND_ENTRIES); position--) {
+      const { kind, origin, id, at } = log.at(position);
+      if (at <= context.now - age) break;
+      if (kind === 'rumor') earlierIds.set(origin, id);
+    }
+    const page = vector.part(after, undefined, settings.maxStatusPartBytes);
+    const entries = page.want.map(({ identifier, nextId }) => want(identifier, earlierIds.get(identifier) ?? nextId));
+    context.outbox.send({ ...page, want: entries.filter(({ nextId }) => nextId > 1) }, from);
+  }
 
   private onQuery(requests: readonly HistoryRange[], from: Peer): void {
     const ranges = requests.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
@@ -362,6 +377,9 @@ function isSource(answer: Answer | undefined, wait: Wait): boolean {
 
 /** Interval between rounds of requests, in milliseconds. With the default timeout, ten requests must be lost in a row. */
 const ROUND_INTERVAL_MS = 500;
+
+/** Maximum number of recent log entries that one `list` request examines. Earlier entries count as history. */
+const MAX_REWOUND_ENTRIES = 4_096;
 
 /** Minimum number of rounds within `historyTimeout`. */
 const MIN_ROUNDS = 4;

@@ -1,9 +1,10 @@
 // Joining with only recent history, or none (H7 in docs/reference/protocol.md).
 //
 // A node that starts without rumors and with a `joinHistory` limit first reads a neighbor's version vector, page by
-// page. The vector separates the history from the rumors that are published later. For each origin, the node declines
-// all but the last `joinHistory` IDs of that history. Neighbors push history as soon as they hear from the node, so it
-// ignores their rumors until the vector is complete. Origins that appear later are fetched in full.
+// page. The vector separates the history from the rumors that are published later. The neighbor rewinds it to the moment
+// at which the join began, so a message that is published during the handshake counts as new. For each origin, the node
+// declines all but the last `joinHistory` IDs of the history. Neighbors push history as soon as they hear from the node,
+// so it ignores their rumors until the vector is complete. Origins that appear later are fetched in full.
 //
 // An empty vector may come from another node that is joining. It therefore ends the join only for that neighbor.
 
@@ -26,18 +27,19 @@ export class Join implements Timer {
   private readonly emptyPeers = new Set<Peer>();
   /** The neighbors that have been asked for a page outside the periodic requests. */
   private readonly greeted = new Set<Peer>();
-  private readonly startedAt: number;
+  /** Time at which the node first had a neighbor to ask. */
+  private startedAt: number | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
     private readonly history: History,
   ) {
-    this.startedAt = parts.context.now;
-    this.onPeerAdded();
+    if (parts.peers.count > 0) this.onPeerAdded();
   }
 
   onPeerAdded(): void {
     const { timers, now } = this.parts.context;
+    this.startedAt ??= now;
     if (!this.isDone) timers.armBy(this, now);
   }
 
@@ -63,13 +65,21 @@ export class Join implements Timer {
     if (now >= this.deadline) return this.end();
     const awaited = this.listAwaited();
     for (const peer of awaited) this.request(peer);
-    const isRecent = now - this.startedAt < settings.historyTimeout || this.deadline < Number.POSITIVE_INFINITY;
+    const isRecent = this.elapsed < settings.historyTimeout || this.deadline < Number.POSITIVE_INFINITY;
     if (peers.count > 0) context.timers.arm(this, now + (isRecent ? RETRY_INTERVAL_MS : IDLE_RETRY_INTERVAL_MS));
   }
 
-  private isNextPage({ scope, route, challenge, response }: Status): boolean {
+  private get elapsed(): number {
+    const { now } = this.parts.context;
+    return now - (this.startedAt ?? now);
+  }
+
+  private isNextPage({ scope, route, challenge, response, capabilities, want }: Status): boolean {
     if (route || challenge !== undefined || response !== undefined || scope.kind === 'listed') return false;
-    return scope.kind === 'all' || (scope.after <= this.after && (scope.upTo === undefined || scope.upTo > this.after));
+    // A current vector may include new messages, so it is used only if the peer cannot send a rewound one.
+    if (scope.kind === 'all')
+      return want.length === 0 || (capabilities & this.parts.vector.capabilities & Capability.history) === 0;
+    return scope.after <= this.after && (scope.upTo === undefined || scope.upTo > this.after);
   }
 
   private onPage({ want, scope }: Status, from: Peer): void {
@@ -102,7 +112,8 @@ export class Join implements Timer {
     const { context, peers, vector, cluster } = this.parts;
     const isCapable =
       peers.hasCapability(peer, Capability.history) || (cluster !== undefined && vector.capabilities > 0);
-    if (isCapable) context.outbox.send(historyStatus('list', [], vector.capabilities, this.after), peer);
+    const age = Math.min(MAX_AGE_MS, Math.ceil(this.elapsed + Math.min(this.elapsed, MAX_TRANSIT_ALLOWANCE_MS)));
+    if (isCapable) context.outbox.send(historyStatus('list', [], vector.capabilities, this.after, age), peer);
     else solicitStatus(this.parts, peer);
   }
 
@@ -121,6 +132,7 @@ export class Join implements Timer {
 
   private onContact(): void {
     const { context, settings } = this.parts;
+    this.startedAt ??= context.now;
     this.deadline = Math.min(this.deadline, context.now + settings.historyTimeout);
     context.timers.armBy(this, context.now + RETRY_INTERVAL_MS);
   }
@@ -136,6 +148,12 @@ const RETRY_INTERVAL_MS = 100;
 
 /** Interval between requests when no neighbor has responded since startup, in milliseconds. */
 const IDLE_RETRY_INTERVAL_MS = 1_000;
+
+/** Maximum time that is added to the age in a request to make up for the request's own transit, in milliseconds. */
+const MAX_TRANSIT_ALLOWANCE_MS = 100;
+
+/** The largest age that a request can state, in milliseconds. */
+const MAX_AGE_MS = 2 ** 32 - 1;
 
 /** Maximum number of neighbors that are asked for their vector at a time. */
 const MAX_ASKED_PEERS = 8;

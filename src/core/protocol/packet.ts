@@ -118,11 +118,12 @@ export interface HistoryRange {
 export interface HistoryMessage {
   /**
    * An `offer` answers a `query` or a Status, and a `start` answers a `fetch`. A `list` asks for the version vector
-   * entries whose names follow `after`.
+   * entries whose names follow `after`, as they were `age` milliseconds ago.
    */
   readonly kind: 'offer' | 'query' | 'fetch' | 'start' | 'list';
   readonly ranges: readonly HistoryRange[];
   readonly after: string;
+  readonly age: number;
 }
 
 /** Maximum number of ranges in a `HistoryMessage`, which bounds the work and the replies that one packet can cause. */
@@ -438,8 +439,9 @@ export function historyStatus(
   ranges: readonly HistoryRange[],
   capabilities: number,
   after = '',
+  age = 0,
 ): Status {
-  return { ...status([], LISTED_ORIGINS, capabilities), history: { kind, ranges, after } };
+  return { ...status([], LISTED_ORIGINS, capabilities), history: { kind, ranges, after, age } };
 }
 
 /** Creates a Status that carries fingerprints of the sender's version vector instead of entries. */

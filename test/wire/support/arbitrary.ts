@@ -150,7 +150,7 @@ const historyRange = fc.record({
   publishedAt: fc.option(uint32, { nil: undefined }),
 });
 const history = fc
-  .tuple(fc.constantFrom(...HISTORY_KINDS), fc.array(historyRange, { maxLength: 3 }), uint32, name)
+  .tuple(fc.constantFrom(...HISTORY_KINDS), fc.array(historyRange, { maxLength: 3 }), uint32, name, uint32)
   .map((fields) => historyStatus(...fields));
 
 const pathPacket: fc.Arbitrary<PathPacket> = fc.oneof(

@@ -154,7 +154,12 @@ function historyOf({ history }: Extract<Packet, { kind: 'status' }>): StatusPack
     anchor: anchor && rumorOf(anchor),
     publishedAt: publishedAt === undefined ? undefined : BigInt(publishedAt),
   }));
-  return { kind: HISTORY_KINDS.indexOf(history.kind), ranges, after: history.after || undefined };
+  return {
+    kind: HISTORY_KINDS.indexOf(history.kind),
+    ranges,
+    after: history.after || undefined,
+    age: history.age || undefined,
+  };
 }
 
 /** Converts the fingerprints of a Status, omitting each `after` that equals the end of the previous range. */

@@ -438,7 +438,11 @@ export interface History {
   /** One range per origin, at most 32. */
   ranges: HistoryRange[];
   /** The exclusive lower bound of the origin names to list. */
-  after?: string | undefined;
+  after?:
+    | string
+    | undefined;
+  /** The list leaves out the messages that the receiver accepted within this many milliseconds before the request. */
+  age?: number | undefined;
 }
 
 /** The IDs of one origin that a node can send. In a request, both IDs are the first ID that the node wants. */
@@ -2735,7 +2739,7 @@ export const MessageRange: MessageFns<MessageRange> = {
 };
 
 function createBaseHistory(): History {
-  return { kind: undefined, ranges: [], after: undefined };
+  return { kind: undefined, ranges: [], after: undefined, age: undefined };
 }
 
 export const History: MessageFns<History> = {
@@ -2748,6 +2752,9 @@ export const History: MessageFns<History> = {
     }
     if (message.after !== undefined) {
       writer.uint32(26).string(message.after);
+    }
+    if (message.age !== undefined) {
+      writer.uint32(32).uint32(message.age);
     }
     return writer;
   },
@@ -2789,6 +2796,14 @@ export const History: MessageFns<History> = {
             message.after = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.age = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2806,6 +2821,7 @@ export const History: MessageFns<History> = {
       kind: isSet(object.kind) ? globalThis.Number(object.kind) : undefined,
       ranges: globalThis.Array.isArray(object?.ranges) ? object.ranges.map((e: any) => HistoryRange.fromJSON(e)) : [],
       after: isSet(object.after) ? globalThis.String(object.after) : undefined,
+      age: isSet(object.age) ? globalThis.Number(object.age) : undefined,
     };
   },
 
@@ -2820,6 +2836,9 @@ export const History: MessageFns<History> = {
     if (message.after !== undefined) {
       obj.after = message.after;
     }
+    if (message.age !== undefined) {
+      obj.age = Math.round(message.age);
+    }
     return obj;
   },
 
@@ -2831,6 +2850,7 @@ export const History: MessageFns<History> = {
     message.kind = object.kind ?? undefined;
     message.ranges = object.ranges?.map((e) => HistoryRange.fromPartial(e)) || [];
     message.after = object.after ?? undefined;
+    message.age = object.age ?? undefined;
     return message;
   },
 };
