@@ -196,7 +196,8 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
 
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
-    if (packet.kind !== 'rumor' || nodeNameOf(packet.origin) !== this.state.node(from).name) return;
+    // Origins with an epoch do not match, because each epoch numbers its rumors from 1 again.
+    if (packet.kind !== 'rumor' || packet.origin !== this.state.node(from).name) return;
     if (packet.id === 0) return this.state.violations.add('G1', from, at, 'originated a rumor with ID 0', [seen]);
     this.checkText({ ...seen, packet });
   }
@@ -299,7 +300,7 @@ export class VersionVectorCheck extends BaseTrafficCheck implements TrafficCheck
   private check({ identifier, nextId }: Want, seen: ObservedPacket): void {
     const { from, at } = seen;
     const { name, history } = this.state.node(from);
-    if (identifier === name) return;
+    if (nodeNameOf(identifier) === name) return;
     const checked = this.records.ensure(() => new Map(), from);
     for (let id = checked.get(identifier) ?? 1; id < nextId; id++) {
       if (history.find(identifier, id) === undefined) {
