@@ -95,7 +95,7 @@ export class MessageSender {
     }
     const response = await this.publishOnce(request, call.signal);
     const range = {
-      origin: response.origin,
+      origin: joinOrigin(response.origin, response.epoch ?? ''),
       firstId: response.id - texts.length + 1,
       lastId: response.id,
       digest: rangeDigest(texts[0] as string, texts.at(-1) as string),

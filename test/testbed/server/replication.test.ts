@@ -83,3 +83,16 @@ test('a node that lost its state never reuses a rumor ID for a message that is s
   for (const name of ['n1', 'n2', 'n3', 'n4'])
     expect((await node(name).listMessages({})).messages.map(({ text }) => text).sort()).toEqual(texts.sort());
 });
+
+test.each([NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST])(
+  'in a cluster, a batch reaches min_replicas, and so does its retry after a restart (memory: %s)',
+  async (memory) => {
+    const { networks, node } = await startTestNetwork('complete', 3, { cluster: 'c' });
+    const request = { texts: ['x', 'y', 'z'], minReplicas: 3, requestId: 'r', timeout: toDuration(5_000) };
+    expect(await node('n1').batchSendMessages(request)).toMatchObject({ lastId: 3 });
+    await networks.crashNodes({ nodes: { names: ['n1'] } });
+    await networks.restartNodes({ nodes: { names: ['n1'] }, memory });
+    await node('n1').batchSendMessages(request);
+    expect((await node('n2').listMessages({})).messages.map(({ text }) => text)).toEqual(request.texts);
+  },
+);
