@@ -85,10 +85,13 @@ describe('a network with a cluster name', () => {
     const file = `nodes: 3\ntopology: line\ncluster: red\nstrategy: mongering\nstorage: true\npcap: ${newDirectory()}
 workload: { from: n1, messages: 4, every: 100 ms, size: 3000 B }
 timeline: [{ at: 1 s, crash: n1 }, { at: 1100 ms, restart: n1, memory: lost }, { at: 1500 ms, publish: { from: n1, text: again } }]`;
-    const { result } = await runScenarioOnce(parseNetworkFile(`${file}\nwarmUp: 0 s\nend: 2 s`, 'test.yaml'), {
-      engine: 'local',
-    });
-    expect(result.violations).toEqual([]);
+    const { result } = await runScenarioOnce(
+      parseNetworkFile(`${file}\nwarmUp: 0 s\ntimeout: 10 s\nassert: noneLost`, 'test.yaml'),
+      {
+        engine: 'local',
+      },
+    );
+    expect(result).toMatchObject({ violations: [], failures: [] });
   });
 
   test('a network file keeps its cluster when it is written, and rejects what a cluster does not support', () => {

@@ -384,13 +384,27 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
         await pollSockets();
         this.socketLinks.attach(node, undefined);
       }
-      const instance = await this.startNode(this.createInit(node, slot));
+      // A restarting instance reports its restored log while it starts. Observers would discard those reports at the
+      // restart, so they are held until afterward.
+      let held: (() => void)[] | undefined = slot.instance && [];
+      const hold =
+        <Args extends unknown[]>(report: (...args: Args) => void) =>
+        (...args: Args): void =>
+          held === undefined ? report(...args) : void held.push(() => report(...args));
+      const init = this.createInit(node, slot);
+      const instance = await this.startNode({
+        ...init,
+        onAccepted: hold(init.onAccepted),
+        onSkipped: hold(init.onSkipped),
+      });
       if (this.closing !== undefined) await instance.end();
       this.checkOpen();
       const isRestart = slot.instance !== undefined;
       slot.start(instance);
       // Observers discard the node's history at a restart, so they must be notified before the first packet arrives.
       if (isRestart) this.reportChange(node, 'restarted-without-state');
+      for (const report of held ?? []) report();
+      held = undefined;
       await this.attach(node, instance);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
