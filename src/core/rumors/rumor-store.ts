@@ -14,6 +14,7 @@
 import { append } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
@@ -429,7 +430,7 @@ export class RumorStore {
 
   private restoreMessages(name: string, messages: RestoredMessages): void {
     const [first, last] = messages.firstAndLast;
-    const nextHop = name === this.context.origin ? undefined : last.receivedFrom;
+    const nextHop = nodeNameOf(name) === this.context.name ? undefined : last.receivedFrom;
     const origin = this.restoreOrigin(name, first.receivedFrom);
     origin.restore(messages, nextHop);
     origin.isSigned = hasSignature(first);

@@ -156,7 +156,6 @@ export class RoutingTable {
   }
 
   private nextHopByRumor(destination: string): Peer | undefined {
-    if (destination === this.context.name) return undefined;
     const nextHop = this.entries.findLatest(destination)?.nextHop;
     return nextHop !== undefined && this.neighbors.has(nextHop) ? nextHop : undefined;
   }

@@ -11,7 +11,7 @@ test('a node that restarts with the same seed gets a new epoch, and a retry afte
     const ann = await startNode('Ann', { cluster: 'red', seed: 1, uiPort: 0, peers: [bob] });
     const client = Node.connect(ann.uiAddress as string);
     onTestFinished(() => client.close());
-    await client.send('pay', { requestId: 'r' });
+    await client.send('pay', { requestId: 'r', minReplicas: 2 });
     const sent = await client.send(text);
     await bob.awaitMessage(sent);
     await ann.close();

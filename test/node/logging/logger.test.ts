@@ -47,7 +47,7 @@ describe('Logger', () => {
     expect(more).toEqual([]);
   });
 
-  test('Logger warns about rumor ID collisions with exponential backoff and omits the message text', async () => {
+  test('Logger logs rumor ID collisions as errors with exponential backoff and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
       expect(loggedEventKinds(logger)).toEqual(
         new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair', 'gap']),
@@ -58,7 +58,7 @@ describe('Logger', () => {
     });
     expect(lines).toHaveLength(10);
     expect(JSON.parse(lines[9] as string)).toMatchObject({
-      level: 'warn',
+      level: 'error',
       origin: 'bob',
       id: 3,
       peer: '127.0.0.1:5000',
