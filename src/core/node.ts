@@ -55,7 +55,7 @@ import {
 import type { Random } from './protocol/random.js';
 import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
-import { hasValidEpoch, validateMessageText, validatePacket } from './protocol/validation.js';
+import { hasValidEpochs, validateMessageText, validatePacket } from './protocol/validation.js';
 import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
 import { EpochIndex } from './rumors/epoch-index.js';
 import type {
@@ -248,8 +248,7 @@ export class Node {
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
-    if (packet.kind === 'rumor' && this.cluster !== undefined && !hasValidEpoch(packet))
-      return this.drop('bad-epoch', from);
+    if (this.cluster !== undefined && !hasValidEpochs(packet)) return this.drop('bad-epoch', from);
     this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
@@ -383,7 +382,7 @@ export class Node {
 
   /** Returns whether an address belongs to a peer that is exempt from the amplification limit. */
   isValidated(peer: Peer): boolean {
-    return this.parts.peers.has(peer) && !this.isUnvalidated(peer);
+    return this.parts.peers.isValidated(peer);
   }
 
   /** Returns whether a discovered peer has not yet proved that it receives packets at its address. */
@@ -622,7 +621,7 @@ export class Node {
     if ((status.capabilities & Capability.query) !== 0 && this.settings.extensions !== 0)
       this.parts.outbox.send(this.parts.vector.withEntries([]), from);
     this.routeDiscovery?.onStatus(from);
-    this.rumorReceiver?.epochOrder?.onStatus(status);
+    this.rumorReceiver?.epochOrder?.onStatus(status, from);
     this.catchUp?.join?.onStatus(status, from);
     if (this.settings.extensions === 0) this.compare(status, from);
     else if (status.history !== undefined) this.history.receive(status.history, from);
@@ -679,8 +678,14 @@ export class Node {
   }
 
   private challengeResponseFor({ challenge, want: requested, scope }: Status): Status {
-    // A removed origin counts as unknown, because this node cannot send its rumors.
-    const entryOf = ({ identifier }: Want): Want => this.parts.rumors.find(identifier)?.want ?? want(identifier, 1);
+    const entryOf = (entry: Want): Want => {
+      const origin = this.parts.rumors.find(entry.identifier);
+      // A removed origin counts as unknown, because this node cannot send its rumors.
+      if (origin === undefined) return want(entry.identifier, 1);
+      // A peer that is waiting for a previous epoch must not wait for messages that this node has discarded (T5).
+      const isDiscarded = this.cluster !== undefined && !origin.hasMessages && entry.nextId < origin.firstRetainedId;
+      return isDiscarded ? entry : origin.want;
+    };
     const entries = scope.kind === 'listed' ? requested.map(entryOf) : [];
     return { ...addressValidationStatus(undefined, challenge, this.parts.vector.capabilities), want: entries };
   }

@@ -7,6 +7,8 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   addressValidationStatus,
   type ClusterFields,
+  type HistoryRange,
+  historyStatus,
   type Rumor,
   rumor,
   STANDARD_CAPABILITIES,
@@ -78,6 +80,13 @@ describe('the order of epochs', () => {
     expect(delivered(node)).toEqual(['gap 1-1', '2.1']);
   });
 
+  test('a neighbor that has discarded the whole previous epoch does not report that it is ahead', () => {
+    const node = member({ settings: { maxLogEntries: 1 } }).receive(a, message(1, 1), message(2, 1, after(1, 1)));
+    const wants = [want(ann(1), 1), want(ann(2), 1)];
+    node.clear().receive(b, { ...addressValidationStatus(1, undefined, STANDARD_CAPABILITIES), want: wants });
+    expect(node.takeStatuses()[0]?.status.want).toEqual([want(ann(1), 1), want(ann(2), 2)]);
+  });
+
   test('a node does not wait for a previous epoch that has expired', () => {
     expect(delivered(member().receive(a, message(2, 1, after(1, 5, 1))))).toEqual(['2.1']);
   });
@@ -101,6 +110,49 @@ describe('the order of epochs', () => {
     const sent = message(2, 1, { ...after(1, 300), requestId: 'é'.repeat(100), requestIndex: 7 });
     expect(decode(encode(sent, 'course'), 'course')).toEqual(sent);
     expect(encodedSize(sent)).toBe(encode(sent, 'course').length);
+  });
+});
+
+describe('forged packets from an unvalidated address', () => {
+  const outsider = peer(9);
+  const guarded = () => member({ settings: { amplificationLimit: 3 } });
+  const start = (firstId: number, fields: Partial<HistoryRange> = {}) =>
+    historyStatus(
+      'start',
+      [{ origin: ann(1), firstId, nextId: 20, anchor: undefined, publishedAt: VIRTUAL_EPOCH_MS, ...fields }],
+      STANDARD_CAPABILITIES,
+    );
+
+  test('a forged successor does not mute a running epoch', () => {
+    const node = guarded().receive(a, message(1, 1));
+    answerPolls(node.receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId))), ann(1), 2, 10);
+    expect(delivered(node.receive(a, message(1, 2)))).toEqual(['1.1', '1.2']);
+    expect(dropsOf(node)).toEqual(['unsolicited']);
+  });
+
+  test('the first message from a validated peer replaces a forged one', () => {
+    const node = guarded().receive(outsider, message(2, 1, after(1, 99), 'forged'));
+    answerPolls(node.receive(a, message(2, 1, after(1, 2))), ann(1), 1, 6);
+    expect(delivered(node)).toEqual(['gap 1-2', '2.1']);
+  });
+
+  test('a forged low history start does not keep a node from catching up', () => {
+    const node = guarded().receive(a, start(10)).receive(outsider, start(2));
+    for (let second = 0; second < 12; second++) node.receive(a, start(10)).receive(outsider, start(2)).wait(1_000);
+    expect(delivered(node)).toEqual(['gap 1-9']);
+  });
+
+  test('a forged old rumor does not make a node decline the history of an active origin', () => {
+    const node = guarded().receive(outsider, message(1, 1_000, { publishedAt: 1 }));
+    for (let second = 0; second < 12; second++) node.receive(a, start(10)).wait(1_000);
+    expect(delivered(node)).toEqual(['gap 1-9']);
+  });
+
+  test.each([
+    ['origin', { origin: joinOrigin('Ann', 'abc') }],
+    ['anchor', { anchor: message(1, 10, after(1, 1)) }],
+  ])('a node drops and counts a history start with a malformed epoch in its %s', (_, fields) => {
+    expect(dropsOf(guarded().receive(a, start(10, fields)))).toEqual(['bad-epoch']);
   });
 });
 

@@ -3,7 +3,8 @@
 // The first message of an epoch names the previous epoch and its last ID. A receiver that is missing some of those
 // messages holds the first message without acknowledging it, and polls its neighbors. The later messages of the epoch
 // wait behind the first one like any other out-of-order rumors. If the polls bring no progress, the receiver skips the
-// missing messages and reports a gap.
+// missing messages and reports a gap. A gap is irreversible, so only validated peers can cause one. Otherwise, a single
+// datagram from any address could mute a running epoch by claiming that the epoch had ended at a very high ID.
 //
 // Invariant: a node that has accepted the first message of an epoch has accepted or skipped the messages that it names.
 
@@ -54,13 +55,14 @@ export class EpochOrder implements Timer {
   hold(rumor: Rumor, from: Peer): boolean {
     const link = rumor.cluster?.previous;
     if (link === undefined || rumor.id < this.nextIdOf(rumor.origin)) return false;
-    const { context, vector } = this.parts;
+    const { context, peers, vector } = this.parts;
     const previous = joinOrigin(nodeNameOf(rumor.origin), link.epoch);
     const nextId = this.nextIdOf(previous);
     // This node's current epoch has not ended, so a message that names it is forged.
     if (previous === context.origin || this.isSettled(previous, link)) return false;
-    if (this.held.has(rumor.origin)) return true;
-    if (this.held.size >= LIMITS.heldEpochs) {
+    const earlier = this.held.get(rumor.origin);
+    if (earlier !== undefined && (peers.isValidated(earlier.from) || !peers.isValidated(from))) return true;
+    if (earlier === undefined && this.held.size >= LIMITS.heldEpochs) {
       this.held.delete(this.held.keys().next().value as string);
       context.outbox.onLimit?.('heldEpochs');
     }
@@ -93,8 +95,8 @@ export class EpochOrder implements Timer {
   }
 
   /** Records the answer to a poll, which lists the neighbor's next ID for each origin that the poll asked about. */
-  onStatus({ want: wants, response }: Status): void {
-    if (response === undefined || this.held.size === 0) return;
+  onStatus({ want: wants, response }: Status, from: Peer): void {
+    if (response === undefined || this.held.size === 0 || !this.parts.peers.isValidated(from)) return;
     const nextIds = new Map(wants.map(({ identifier, nextId }) => [identifier, nextId]));
     for (const message of this.held.values()) {
       const nextId = nextIds.get(message.previous);
@@ -126,7 +128,9 @@ export class EpochOrder implements Timer {
 
   private giveUp({ rumor, from, previous, link }: HeldMessage): void {
     this.held.delete(rumor.origin);
-    if (this.host.skip(previous, link.lastId + 1, from)) this.host.resume(rumor, from);
+    const { context, peers } = this.parts;
+    if (!peers.isValidated(from)) context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
+    else if (this.host.skip(previous, link.lastId + 1, from)) this.host.resume(rumor, from);
   }
 
   /** Asks the neighbors for their next IDs. An answer that is ahead makes the delivery layer request the rumors. */

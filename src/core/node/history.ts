@@ -102,7 +102,7 @@ export class History implements Timer {
   /** Returns whether a peer's word is enough to skip unsigned rumors. */
   isBelieved(peer: Peer): boolean {
     const { peers, cluster } = this.parts;
-    return peers.isConfigured(peer) || (cluster !== undefined && !peers.isUnvalidated(peer));
+    return peers.isConfigured(peer) || (cluster !== undefined && peers.isValidated(peer));
   }
 
   // Serving neighbors.
@@ -157,6 +157,9 @@ export class History implements Timer {
     const { context, peers } = this.parts;
     const wait = this.waits.get(range.origin) ?? (this.mayOpen(range, from) ? this.open(range.origin) : undefined);
     if (wait === undefined || this.nextIdOf(wait.origin) !== wait.missingId) return;
+    // An unvalidated sender could otherwise hold the node back, by claiming a start just above each missing ID.
+    if (peers.isUnvalidated(from) && !covers(range, wait.missingId))
+      return context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
     if (wait.answers.size >= peers.count)
       for (const peer of wait.answers.keys()) if (!peers.has(peer)) wait.answers.delete(peer);
     // An unsolicited offer must not replace the anchor that a fetch has returned.
@@ -171,16 +174,17 @@ export class History implements Timer {
     const { context, peers, rumors, cluster } = this.parts;
     // In a cluster, no peer can be ahead on this node's current epoch.
     if (cluster !== undefined && origin === context.origin) return false;
-    if (firstId > 1 && rumors.find(origin) === undefined && rumors.declines(origin, nextId))
-      return this.refuse(origin, from);
-    if (firstId <= this.nextIdOf(origin)) return false;
     const isBelieved = this.isBelieved(from);
+    const isUnknown = rumors.find(origin) === undefined;
+    // Check the time first, because a recent time overrides an earlier refusal, which a forged rumor may have caused.
+    const isExpired =
+      firstId > 1 && isUnknown && isBelieved && rumors.expiry?.refuses(origin, nextId, publishedAt) === true;
+    if (isExpired || (firstId > 1 && isUnknown && rumors.declines(origin, nextId))) return this.refuse(origin, from);
+    if (firstId <= this.nextIdOf(origin)) return false;
     if (!isBelieved && (this.verifier === undefined || peers.isUnvalidated(from))) {
       context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
       return false;
     }
-    const isUnknown = rumors.find(origin) === undefined;
-    if (isUnknown && rumors.expiry?.refuses(origin, nextId, publishedAt) === true) return this.refuse(origin, from);
     if (isUnknown && !rumors.wantsOrigin(origin, nextId, from)) return false;
     if (this.waits.size < (isBelieved ? LIMITS.historyWaits : LIMITS.historyWaits / 2)) return true;
     context.outbox.onLimit?.('historyWaits');

@@ -11,6 +11,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import { solicitStatus } from '../delivery/statuses.js';
 import type { Peer } from '../protocol/context.js';
+import { hasMalformedEpoch } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, historyStatus, type Status, type Want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
@@ -99,7 +100,8 @@ export class Join implements Timer {
 
   /** Declines the older history of one origin. Returns whether the node has skipped it immediately. */
   private decline({ identifier, nextId }: Want, from: Peer): boolean {
-    const { rumors, settings } = this.parts;
+    const { rumors, settings, cluster } = this.parts;
+    if (cluster !== undefined && hasMalformedEpoch(identifier)) return false;
     const wantedId = nextId - Math.floor(settings.joinHistory);
     if (wantedId <= rumors.nextIdOf(identifier)) return false;
     const isValid = nextId <= LIMITS.maxRumorId + 1 && isValidOrigin(identifier);

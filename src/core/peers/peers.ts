@@ -138,6 +138,11 @@ export class Peers extends PeerTable {
     return this.limiter !== undefined && this.limiter.has(peer);
   }
 
+  /** Returns whether an address belongs to a current peer that is exempt from the amplification limit. */
+  isValidated(peer: Peer): boolean {
+    return this.has(peer) && !this.isUnvalidated(peer);
+  }
+
   /**
    * The validated peers, in the order of `all`. The list is cached because an attacker who spoofs addresses can make
    * unvalidated peers the majority.

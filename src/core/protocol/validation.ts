@@ -51,8 +51,18 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   }
 }
 
+/** Returns whether the epochs are well-formed in a packet that could add an origin or a rumor to a cluster node. */
+export function hasValidEpochs(packet: Packet): boolean {
+  if (packet.kind === 'rumor') return hasValidEpoch(packet);
+  if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasMalformedEpoch(origin));
+  if (packet.kind !== 'status' || packet.history === undefined) return true;
+  return packet.history.ranges.every(({ origin, anchor }) =>
+    anchor === undefined ? !hasMalformedEpoch(origin) : hasValidEpoch(anchor),
+  );
+}
+
 /** Returns whether a rumor's epoch and cluster fields, if it has any, are well-formed. */
-export function hasValidEpoch({ origin, text, cluster }: Rumor): boolean {
+function hasValidEpoch({ origin, text, cluster }: Rumor): boolean {
   if (hasMalformedEpoch(origin)) return false;
   if (cluster === undefined) return true;
   const { requestId, previous } = cluster;
