@@ -887,7 +887,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     const origin = membership.previousOrigin === undefined ? undefined : this.rumors.find(membership.previousOrigin);
     membership.previousOrigin = undefined;
     if (origin === undefined || origin.name === this.origin) return undefined;
-    const lastId = Math.max(origin.nextMessageId, origin.firstRetainedId) - 1;
+    const lastId = Math.max(origin.nextMessageId, origin.firstRecentId) - 1;
     const publishedAt = this.rumors.publishedAtOf(origin);
     return lastId === 0 ? undefined : { epoch: epochOf(origin.name), lastId, publishedAt };
   }
