@@ -34,7 +34,7 @@ const CHECKS = {
   simulation: {
     summary: 'Runs the randomized network simulations with 1,000 seeds each, or replays one seed.',
     duration: 'minutes',
-    usage: '[--seeds=1000 | --seed=N]',
+    usage: '[--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|cluster-faults]',
     script: 'scripts/verify/simulation.mjs',
   },
   engines: {
@@ -61,6 +61,12 @@ const CHECKS = {
     duration: 'minutes',
     usage: '[--kills=100]',
     script: 'scripts/verify/crash-recovery.mjs',
+  },
+  soak: {
+    summary: 'Kills the nodes of a real cluster and wipes their disks, and checks delivery, memory use and disk use.',
+    duration: '30 minutes',
+    usage: '[--minutes=30] [--seed=N]',
+    script: 'scripts/verify/soak.mjs',
   },
   'exactly-once': {
     summary: 'Checks that examples/board counts each delivery once while its processes are killed at random.',

@@ -1,28 +1,40 @@
 // Runs the randomized network simulations with many more seeds than `make test`, or replays one seed.
 //
 //   node scripts/verify/simulation.mjs [--seeds=1000]   runs seeds 1 to N of the tests that generate whole networks
+//   node scripts/verify/simulation.mjs --only=disks     runs only one of those tests
 //   node scripts/verify/simulation.mjs --seed=7         replays one seed in every seeded simulation test
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 import { runVitest } from '../lib/run-step.mjs';
 
 const DIR = 'test/simulation';
 /** Tests that generate a whole network from each seed. */
-const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads'].map((name) => `${DIR}/${name}.test.ts`);
+const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads', 'cluster-faults'];
 
-const { values } = parseArgs({ options: { seeds: { type: 'string', default: '1000' }, seed: { type: 'string' } } });
+const { values } = parseArgs({
+  options: {
+    seeds: { type: 'string', default: '1000' },
+    seed: { type: 'string' },
+    only: { type: 'string', multiple: true },
+  },
+});
+requireKnownNames('--only', values.only ?? [], NETWORK_TESTS);
+const chosen = (values.only ?? NETWORK_TESTS).map((name) => `${DIR}/${name}.test.ts`);
 
 if (values.seed === undefined) {
-  runVitest(['--project=simulation', '--testTimeout=3600000', ...NETWORK_TESTS], {
+  runVitest(['--project=simulation', '--testTimeout=3600000', ...chosen], {
     PEERSTER_THOROUGH: '1',
     PEERSTER_SEEDS: requirePositiveInteger('--seeds', values.seeds),
   });
 } else {
-  runVitest(['--project=simulation', '--reporter=verbose', ...findSeededTests()], {
-    PEERSTER_THOROUGH: '1',
-    PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),
-  });
+  runVitest(
+    ['--project=simulation', '--reporter=verbose', ...(values.only === undefined ? findSeededTests() : chosen)],
+    {
+      PEERSTER_THOROUGH: '1',
+      PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),
+    },
+  );
 }
 
 function findSeededTests() {

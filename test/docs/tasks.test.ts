@@ -66,6 +66,8 @@ describe('task arguments', () => {
     ['grading', '--students=0'],
     ['screenshots', 'misspelled'],
     ['shrinking', 'misspelled'],
+    ['simulation', '--only=misspelled'],
+    ['soak', '--minutes=0'],
     ['studies', 'misspelled'],
     ['sweep-resume', '--shards=0'],
   ])('%s rejects the argument %s instead of running nothing', (name, argument) => {

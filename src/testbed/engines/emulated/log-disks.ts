@@ -43,6 +43,9 @@ interface OpenStorage {
  */
 const NEIGHBOR = 'neighbor';
 
+/** The contents of the files on an emulated disk at one point in time, by file name. */
+export type DiskBackup = ReadonlyMap<string, Uint8Array>;
+
 /** Manages the log storage of all emulated nodes, on disks that outlive node restarts. */
 export class LogDisks {
   private readonly disks = new Map<number, VirtualLogDisk>();
@@ -111,6 +114,16 @@ export class LogDisks {
 
   flush(index: number): void {
     this.open.get(index)?.storage.flush();
+  }
+
+  /** Copies the files on a node's disk. The node may be running. */
+  backUp(index: number): DiskBackup {
+    return this.disks.get(index)?.backUp() ?? new Map();
+  }
+
+  /** Replaces the contents of a crashed node's disk with a backup, or erases the disk if no backup is given. */
+  replace(index: number, backup: DiskBackup = new Map()): void {
+    this.disks.get(index)?.replace(backup);
   }
 
   private recoverDisk(index: number, name: string): VirtualLogDisk {
@@ -255,6 +268,29 @@ export class VirtualLogDisk implements LogDisk {
     this.freeSpace();
     for (const [name, { isCommitted }] of this.files) if (!isCommitted) this.files.delete(name);
     if (behavior.powerLoss > 0 && random.chance(behavior.powerLoss)) this.losePower();
+  }
+
+  backUp(): DiskBackup {
+    return new Map(
+      this.list().map((name) => {
+        const file = this.open(name);
+        const bytes = new Uint8Array(file.size);
+        file.read(0, bytes);
+        return [name, bytes];
+      }),
+    );
+  }
+
+  /** Replaces all files with those of a backup. Like real copies, the restored files have new identities. */
+  replace(backup: DiskBackup): void {
+    this.files.clear();
+    this.pending.clear();
+    for (const [name, bytes] of backup) {
+      const file = this.create(name) as VirtualFile;
+      file.apply(0, bytes);
+      file.syncOldest(1);
+      file.isCommitted = file.isDirectorySynced = true;
+    }
   }
 
   private freeSpace(): void {

@@ -1,0 +1,28 @@
+// Runs five real nodes in a cluster while they are killed and their disks are wiped. See test/soak/soak.ts.
+//
+//   node scripts/verify/soak.mjs [--minutes=30] [--seed=N]
+import { randomInt } from 'node:crypto';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { build } from 'esbuild';
+import { requirePositiveInteger } from '../lib/arguments.mjs';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const { values } = parseArgs({ options: { minutes: { type: 'string', default: '30' }, seed: { type: 'string' } } });
+const minutes = Number(requirePositiveInteger('--minutes', values.minutes));
+const seed = Number(requirePositiveInteger('--seed', values.seed ?? String(randomInt(1, 2 ** 31))));
+
+const outfile = `${root}.cache/soak.mjs`;
+await build({
+  absWorkingDir: root,
+  entryPoints: ['test/soak/soak.ts'],
+  outfile,
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  packages: 'external',
+  logLevel: 'warning',
+});
+/** @type {typeof import('../../test/soak/soak.js')} */
+const { soak } = await import(outfile);
+process.exit((await soak({ dist: `${root}dist`, durationMs: minutes * 60_000, seed })) ? 0 : 1);

@@ -1,0 +1,188 @@
+// One node of the soak test: a `peerster node` process that can be killed and restarted, and the watcher of its log.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, closeSync, openSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ClientError, Status } from 'nice-grpc-common';
+import { type Connection, connect } from '../../clients/typescript/src/connect.js';
+import { GapReason, type NodeMessage } from '../../src/gen/peerster/v1/node.js';
+import type { CheckedMessage, HistoryChecker, WatchEvent, WatchHistory } from '../support/history-checker.js';
+
+/** Runs inside each node. It reports the memory use after a garbage collection, and ends the node with the test. */
+const PROBE = `data:text/javascript,
+  process.on('message', () => { gc(); process.send(process.memoryUsage()); });
+  process.on('disconnect', () => process.exit(1));`;
+
+export interface SoakHistory extends WatchHistory {
+  readonly events: WatchEvent[];
+  isPartial: boolean;
+  /** Time at which the watcher began to read the log, from `performance.now`. */
+  readonly startedAt: number;
+}
+
+/** The parts of the soak test that a node uses. */
+export interface SoakHost {
+  /** The directory that contains the copy of `dist`, the data directories and the nodes' diagnostics. */
+  readonly directory: string;
+  readonly checker: HistoryChecker;
+  /** Returns the IDs in a gap that another node is known to offer. */
+  listOfferedIds(message: NodeMessage): readonly number[];
+  onMessage(node: SoakNode, message: CheckedMessage): void;
+}
+
+export class SoakNode {
+  /** What the watcher has received, with one history per disk. A watcher that falls behind starts a new history too. */
+  readonly histories: SoakHistory[] = [];
+  /** The offset of the last log entry that the watcher has received. */
+  offset = 0;
+  /** The running process, which has a connection once it is ready. */
+  private run: { readonly child: ChildProcess; connection?: Connection; last?: CheckedMessage } | undefined;
+  private watching: Promise<void> | undefined;
+  private resumeToken = '';
+  /** The last acknowledged message of the previous run, if the disk has survived. */
+  private predecessor: CheckedMessage | undefined;
+
+  constructor(
+    readonly name: string,
+    private readonly flags: readonly string[],
+    private readonly host: SoakHost,
+    private readonly mayDecline = false,
+  ) {
+    this.startHistory();
+  }
+
+  get isReady(): boolean {
+    return this.run?.connection !== undefined;
+  }
+
+  get history(): SoakHistory {
+    return this.histories.at(-1) as SoakHistory;
+  }
+
+  private get dataDirectory(): string {
+    return join(this.host.directory, this.name);
+  }
+
+  /** Starts the process and waits until it is ready. Throws if the process exits first. */
+  async start(): Promise<void> {
+    const { directory, checker } = this.host;
+    const logPath = join(directory, `${this.name}.log`);
+    appendFileSync(logPath, `--- start at ${new Date().toISOString()}\n`);
+    const stderr = openSync(logPath, 'a');
+    const program = ['--expose-gc', '--import', PROBE, join(directory, 'dist/peerster.cjs'), 'node'];
+    const flags = [`-name=${this.name}`, `-data=${this.dataDirectory}`, '-UIPort=0', '-output=none', '-ready'];
+    const child = spawn(process.execPath, [...program, ...flags, ...this.flags], {
+      cwd: directory,
+      stdio: ['ignore', 'pipe', stderr, 'ipc'],
+    });
+    closeSync(stderr);
+    const run: NonNullable<SoakNode['run']> = (this.run = { child });
+    const line = await new Promise<string>((resolve, reject) => {
+      createInterface({ input: child.stdout as Readable }).once('line', resolve);
+      child.once('exit', (status, signal) => {
+        const failure = `${this.name} exited with ${signal ?? `status ${status}`}; see ${logPath}`;
+        if (this.run === run) checker.failures.add(failure);
+        reject(new Error(failure));
+      });
+    });
+    run.connection = connect((JSON.parse(line) as { uiAddress: string }).uiAddress);
+    this.watching = this.watch(run.connection);
+  }
+
+  async kill(): Promise<void> {
+    const { run } = this;
+    this.run = undefined;
+    if (run === undefined || !run.child.kill('SIGKILL')) return;
+    await once(run.child, 'exit');
+    await this.watching;
+    run.connection?.close();
+    this.predecessor = run.last;
+  }
+
+  /** Deletes the data directory of a node that is not running. */
+  wipe(): void {
+    rmSync(this.dataDirectory, { recursive: true });
+    this.predecessor = undefined;
+    this.startHistory();
+  }
+
+  /** Publishes a message. Returns undefined if the node was killed before it acknowledged the message. */
+  async publish(text: string): Promise<CheckedMessage | undefined> {
+    const { run, predecessor } = this;
+    const { checker } = this.host;
+    if (run?.connection === undefined) return undefined;
+    try {
+      const { origin, epoch = '', id } = await run.connection.node.sendMessage({ text });
+      const message = { origin, epoch, id, text };
+      checker.onAcknowledged(message);
+      if (predecessor !== undefined) checker.onEpochStarted(message, predecessor);
+      if (id > (run.last?.id ?? 0)) run.last = message;
+      return message;
+    } catch (error) {
+      if (this.run === run) checker.failures.add(`${this.name} refused a message: ${error}`);
+      return undefined;
+    }
+  }
+
+  /** Returns the memory use of a running node after a full garbage collection. */
+  async measureMemory(): Promise<NodeJS.MemoryUsage> {
+    const child = this.run?.child as ChildProcess;
+    child.send('measure');
+    return (await once(child, 'message', { signal: AbortSignal.timeout(60_000) }))[0] as NodeJS.MemoryUsage;
+  }
+
+  /** Returns the total size of the files in the data directory, in bytes. */
+  measureDisk(): number {
+    if (!this.isReady) return 0;
+    return readdirSync(this.dataDirectory, { recursive: true, encoding: 'utf8' })
+      .map((name) => statSync(join(this.dataDirectory, name), { throwIfNoEntry: false }))
+      .reduce((sum, stats) => sum + (stats?.isFile() ? stats.size : 0), 0);
+  }
+
+  private startHistory(): void {
+    const name = `${this.name} (history ${this.histories.length + 1})`;
+    const { mayDecline } = this;
+    this.histories.push({ name, events: [], mayDecline, isPartial: false, startedAt: performance.now() });
+    this.resumeToken = '';
+    this.offset = 0;
+  }
+
+  /** Reads the log until the process is killed. The raw RPC is used, because the client library hides duplicates. */
+  private async watch(connection: Connection): Promise<void> {
+    const { failures } = this.host.checker;
+    while (this.run?.connection === connection) {
+      try {
+        const start = { resumeToken: this.resumeToken, fromBeginning: true };
+        for await (const { event, resumeToken } of connection.node.watchRumors(start)) {
+          if (event?.$case === 'subscribed' && event.value.logReset) failures.add(`${this.name} reset its log`);
+          if (event?.$case === 'batch') for (const message of event.value.messages) this.record(message);
+          this.resumeToken = resumeToken;
+        }
+      } catch (error) {
+        // On a loaded machine, a node that is catching up can outrun its watcher.
+        if (error instanceof ClientError && error.code === Status.OUT_OF_RANGE) this.startHistory();
+        else await sleep(100);
+      }
+    }
+  }
+
+  private record(message: NodeMessage): void {
+    const { history, host } = this;
+    const { origin, epoch = '', id, text, gap } = message;
+    const offset = Number(message.offset);
+    if (this.offset === 0) history.isPartial = offset > 1;
+    else if (offset !== this.offset + 1) host.checker.failures.add(`${history.name} jumped to offset ${offset}`);
+    this.offset = offset;
+    if (gap === undefined) {
+      history.events.push({ origin, epoch, id, text });
+      return host.onMessage(this, { origin, epoch, id, text });
+    }
+    const { firstId, lastId, reason } = gap;
+    const isDeclined = reason === GapReason.GAP_REASON_DECLINED;
+    history.events.push({ origin, epoch, firstId, lastId, isDeclined, offeredIds: host.listOfferedIds(message) });
+  }
+}
