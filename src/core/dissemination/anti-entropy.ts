@@ -73,7 +73,7 @@ export class AntiEntropy implements Timer {
     const hasRestarts = rumors.epochs !== undefined && rumors.origins.length > rumors.epochs.nodeCount;
     if (supportsPartial && (hasRestarts || !vector.fits(MAX_SMALL_VECTOR_BYTES))) this.node.reconciliation.start(peer);
     else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
-    if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfSilent(peer);
+    if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfStatusesAreLost(peer);
     if (lost.length === 0) return;
     const request = supportsPartial
       ? vector.withEntries(lost.map(({ want }) => want))
@@ -82,13 +82,13 @@ export class AntiEntropy implements Timer {
   }
 
   /**
-   * Sends a small capability query to a peer that has never sent a Status, although it was sent several large ones
-   * (U7). If the path drops large datagrams, two nodes with large vectors would otherwise never learn that they can
-   * exchange fragments.
+   * Sends a small capability query to a peer whose other packets arrive but whose Statuses do not (U7). If the path
+   * drops large datagrams, two nodes with large vectors would otherwise never learn that they can exchange fragments.
+   * A peer that has sent nothing gets no query, because it may be a course node, which must not see extra packets.
    */
-  private queryIfSilent(peer: Peer): void {
+  private queryIfStatusesAreLost(peer: Peer): void {
     const { context, peers, vector } = this.parts;
-    if (vector.capabilities === 0 || peers.isDialectKnown(peer)) return;
+    if (vector.capabilities === 0 || peers.isDialectKnown(peer) || peers.lastHeard(peer) === undefined) return;
     this.unanswered ??= new WeakMap();
     const count = (this.unanswered.get(peer) ?? 0) + 1;
     this.unanswered.set(peer, count);
