@@ -51,6 +51,8 @@ export class MemoryNetwork {
   constructor(
     readonly seed: number,
     conditions: Partial<LinkConditions> = {},
+    /** The cluster that all nodes belong to, if any. */
+    readonly cluster?: string,
   ) {
     this.conditions = { ...IDEAL_CONDITIONS, ...conditions };
     this.random = new Random(seed).fork('weather');
@@ -221,6 +223,7 @@ export class MemoryNode {
     return new Endpoint({
       name,
       simple: false,
+      cluster: network.cluster,
       settings: settings(changes ?? {}),
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),

@@ -23,9 +23,10 @@ export class AttackScenario {
       readonly extensions?: number;
       readonly size?: number;
       readonly signatures?: number;
+      readonly cluster?: string | undefined;
     } = {},
   ) {
-    this.network = new MemoryNetwork(options.seed ?? 1);
+    this.network = new MemoryNetwork(options.seed ?? 1, {}, options.cluster);
     const { extensions = 1, signatures = 0 } = options;
     this.nodes = ring(this.network, options.size ?? 6, { extensions, signatures });
     this.nextPublishAt = this.network.now;

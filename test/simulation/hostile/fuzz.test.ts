@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES, LIMITS } from '../../../src/core/protocol/limits.js';
+import { withClusterHeader } from '../../../src/wire/cluster-header.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
@@ -13,11 +14,13 @@ import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS 
  */
 const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 
-test.each(seeds(1))(
-  'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d)',
-  (seed) => {
-    const scenario = new AttackScenario({ seed, size: 3, signatures: 1 });
+test.each(seeds(1).flatMap((seed) => [undefined, 'red'].map((cluster) => [seed, cluster] as const)))(
+  'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d, cluster %s)',
+  (seed, cluster) => {
+    const scenario = new AttackScenario({ seed, size: 3, signatures: 1, cluster });
     const { network, nodes } = scenario;
+    const drops = new Set<string>();
+    for (const node of nodes) node.onEvent = (event) => void (event.kind === 'dropped' && drops.add(event.reason));
     scenario.run(1_000);
     const block = fromHex((nodes[0] as MemoryNode).share('shared', new Uint8Array(9_000))) as Uint8Array;
     const names = nodes.map(({ node }) => node.name);
@@ -32,7 +35,7 @@ test.each(seeds(1))(
       network.attach(sender.address, (bytes, from) => {
         sender.received += bytes.length + IP_UDP_HEADER_BYTES;
         const response = sender.isValidated ? respondToChallenge(bytes) : undefined;
-        if (response !== undefined) network.send(response, sender.address, from);
+        if (response !== undefined) network.send(withClusterHeader(response, cluster), sender.address, from);
       });
       return sender;
     });
@@ -40,15 +43,18 @@ test.each(seeds(1))(
       const sender = fuzzer.pick(
         time % 2 === 0 ? senders.slice(0, VALIDATED_SENDERS) : senders.slice(VALIDATED_SENDERS),
       );
-      const bytes = fuzzer.next(
+      const packet = fuzzer.next(
         fuzzer.pick(sender.isValidated ? PACKET_KINDS : UNVALIDATED_PEER_KINDS),
         !sender.isValidated,
       );
+      const bytes = withClusterHeader(packet, cluster).subarray(0, LIMITS.datagramBytes);
       sender.sent += bytes.length + IP_UDP_HEADER_BYTES;
       network.send(bytes, sender.address, fuzzer.pick(nodes).address);
     });
     scenario.expectAllDelivered();
     scenario.expectBounded();
+    const reasons = ['bad-fragment', 'bad-status', ...(cluster === undefined ? [] : ['bad-epoch'])];
+    expect([...drops], replayHint(seed)).toEqual(expect.arrayContaining(reasons));
     for (const { sent, received } of senders.slice(VALIDATED_SENDERS))
       expect(received, replayHint(seed)).toBeLessThanOrEqual(3 * sent);
   },

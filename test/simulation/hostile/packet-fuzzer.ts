@@ -2,12 +2,21 @@
 
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { addressValidationStatus, Capability, rumor } from '../../../src/core/protocol/packet.js';
+import {
+  addressValidationStatus,
+  Capability,
+  historyStatus,
+  type Rumor,
+  rumor,
+  STANDARD_CAPABILITIES,
+} from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
+import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import type { SignatureScheme } from '../../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../../src/wire/codec.js';
 import { GOSSIP_SCHEMA, isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
 import { type Fragment, splitPacket } from '../../../src/wire/fragments.js';
+import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
@@ -95,6 +104,8 @@ export class PacketFuzzer {
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
     if (kind === 'fragment' && this.random.chance(0.5)) return this.fragment();
+    if (kind === 'status' && this.random.chance(0.3)) return this.history();
+    if (kind === 'rumor' && this.random.chance(0.3)) return encode(this.firstOfEpoch(), 'course');
     const packet = PACKETS.get(kind) as { readonly number: number; readonly kind: KnownField['kind'] };
     const end = this.writeField(packet.number, { name: kind, kind: packet.kind }, 0);
     const bytes = this.buffer.slice(0, Math.min(end, LIMITS.datagramBytes));
@@ -116,6 +127,33 @@ export class PacketFuzzer {
     }
     const bytes = encode(this.fragments.pop() as Fragment, 'course');
     return this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
+  }
+
+  /** Returns a history message. Independently generated fields would almost never form a valid range. */
+  private history(): Uint8Array {
+    const anchor = this.firstOfEpoch();
+    const firstId = this.random.chance(0.7) ? anchor.id : this.numberFor('first_id');
+    const range = {
+      origin: anchor.origin,
+      firstId,
+      nextId: Math.min(firstId + this.numberFor('count'), 2 ** 32 - 1),
+      anchor: this.random.chance(0.5) ? anchor : undefined,
+      publishedAt: anchor.cluster?.publishedAt,
+    };
+    return encode(historyStatus(this.pick(HISTORY_KINDS), [range], STANDARD_CAPABILITIES), 'course');
+  }
+
+  /** Returns a message that names a previous epoch. */
+  private firstOfEpoch(): Rumor {
+    const publishedAt = this.pick([1, VIRTUAL_EPOCH_MS, VIRTUAL_EPOCH_MS, Number.MAX_SAFE_INTEGER]);
+    const previous = { epoch: this.pick(EPOCHS), lastId: this.numberFor('last_id'), publishedAt };
+    const origin = joinOrigin(this.nameFor('name'), this.pick(EPOCHS));
+    return rumor(origin, this.numberFor('id'), 'x', undefined, {
+      publishedAt,
+      requestId: '',
+      requestIndex: 0,
+      previous,
+    });
   }
 
   private writeMessage(message: MessageName, at: number): number {
