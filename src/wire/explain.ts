@@ -5,7 +5,7 @@ import { bytesEqual, toHex } from '../core/hashing/hash.js';
 import { type ClusterHeader } from '../core/protocol/cluster.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { FRAGMENT_DATA_BYTES, LIMITS } from '../core/protocol/limits.js';
-import type { Dialect, Packet } from '../core/protocol/packet.js';
+import type { Dialect } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validation.js';
 import { CLUSTER_MARKER, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
 import { decode, isPathPacket, unbundle, type WirePacket } from './codec.js';

@@ -95,7 +95,10 @@ export class Reassembler<Source> {
     this.remove(packet);
     packet.pieces.set(index, data);
     packet.updatedAt = now;
-    if (packet.pieces.size < count) return void this.insert(packet);
+    if (packet.pieces.size < count) {
+      this.insert(packet);
+      return undefined;
+    }
     const bytes = concatenate(packet.pieces);
     return packetIdOf(bytes) === id ? bytes : 'bad-fragment';
   }

@@ -137,7 +137,10 @@ export class PathLayer {
 
   private onProbe({ id, padding }: PathProbe, from: Peer): DropReason | undefined {
     // An acknowledgment is smaller than its probe, so it cannot amplify traffic toward a spoofed address.
-    if (padding !== undefined) return void this.transmit(pathProbe(id), from);
+    if (padding !== undefined) {
+      this.transmit(pathProbe(id), from);
+      return undefined;
+    }
     const size = this.paths.get(from)?.find((each) => each.id === id);
     if (size === undefined) return 'unsolicited';
     const { now } = this.node.context;

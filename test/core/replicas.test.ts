@@ -75,7 +75,10 @@ describe('ReceiptIssuer', () => {
       a,
       receipt(''),
       receipt(undefined, [{ ...range, firstId: 4 }]),
-      receipt(undefined, new Array(17).fill(range)),
+      receipt(
+        undefined,
+        Array.from({ length: 17 }, () => range),
+      ),
     );
     expect(dropsOf(node)).toEqual(['bad-status', 'bad-status', 'bad-status']);
   });

@@ -52,8 +52,8 @@ test(`${RESTARTS} restarts do not increase idle traffic`, () => {
   const baseline = measureIdleBytes(network);
   for (let run = 1; run <= RESTARTS; run++) {
     restartAndPublish(network, [`${run}`]);
-    if (run === 10 || run === RESTARTS)
-      expect(measureIdleBytes(network), `${run} restarts`).toBeLessThanOrEqual(baseline);
+    if (run !== 10 && run !== RESTARTS) continue;
+    expect(measureIdleBytes(network), `${run} restarts`).toBeLessThanOrEqual(baseline);
   }
   expect([0, 1, 2].map((node) => network.node(node).log.end)).toEqual(new Array(3).fill(RESTARTS + 3));
 });

@@ -77,7 +77,7 @@ describe('the cluster header', () => {
     ([, cluster, bytes, reason, warning]) => {
       const { node, sent, warnings, drops } = deliver(cluster, bytes);
       expect([drops, sent, node.neighbors.length, node.log.end]).toEqual([[reason], [], 0, 0]);
-      expect(warnings).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
+      expect(warnings.map((each) => each.includes(warning ?? ''))).toEqual(warning === undefined ? [] : [true]);
     },
   );
 

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
-import { type Dialect, type Packet, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
+import { type Dialect, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type ExplainedField, explain } from '../../src/wire/explain.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Dialect, type Packet } from '../../src/core/protocol/packet.js';
+import type { Dialect } from '../../src/core/protocol/packet.js';
 import { decode, encode, type WirePacket } from '../../src/wire/codec.js';
 import { ROOT } from '../architecture/sources.js';
 import { replayHint, seeds } from '../support/seeds.js';

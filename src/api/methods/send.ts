@@ -117,7 +117,7 @@ export class MessageSender {
     const { control, notifier } = this.context;
     const replicas = control.command((node) => node.replication.request(range));
     const check = (): boolean => control.query((node) => isDone(node, replicas));
-    if (await awaitChange(control, notifier, check, wait).finally(replicas.cancel)) return;
+    if (await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel())) return;
     const replicaCount = range === undefined ? 0 : 1 + replicas.count();
     const buildMessage: ErrorMessageBuilder = (term) =>
       range === undefined

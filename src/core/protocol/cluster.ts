@@ -25,7 +25,7 @@ export interface ClusterHeader {
 export function validateClusterName(name: string): string {
   if (typeof name === 'string' && CLUSTER_NAME_PATTERN.test(name)) return name;
   throw invalidSetting(
-    `invalid cluster name ${JSON.stringify(String(name).slice(0, 80))}: must be 1 to ${MAX_CLUSTER_NAME_BYTES} ASCII letters, digits, ".", "_" or "-", starting with a letter or digit`,
+    `invalid cluster name ${JSON.stringify(name).slice(0, 80)}: must be 1 to ${MAX_CLUSTER_NAME_BYTES} ASCII letters, digits, ".", "_" or "-", starting with a letter or digit`,
   );
 }
 

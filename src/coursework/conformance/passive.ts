@@ -2,7 +2,6 @@
 // produces, regardless of which scripted check is running.
 
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { Packet } from '../../core/protocol/packet.js';
 import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';

@@ -45,7 +45,12 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
   return (
     <>
       {uploads && <SharePanel uploads={uploads} names={names} />}
-      <FileTable session={session} rows={rows} isLoaded={list.response.value !== undefined} onDeleted={list.refresh} />
+      <FileTable
+        session={session}
+        rows={rows}
+        isLoaded={list.response.value !== undefined}
+        onDeleted={() => list.refresh()}
+      />
       <SearchPanel session={session} rows={rows} />
       <DownloadForm session={session} names={names} />
     </>

@@ -9,7 +9,7 @@ test('a node that restarts with the same seed gets a new epoch, and a retry afte
   const bob = await startNode('Bob', { cluster: 'red' });
   const run = async (text: string) => {
     const ann = await startNode('Ann', { cluster: 'red', seed: 1, uiPort: 0, peers: [bob] });
-    const client = Node.connect(ann.uiAddress as string);
+    const client = Node.connect(ann.uiAddress);
     onTestFinished(() => client.close());
     await client.send('pay', { requestId: 'r', minReplicas: 2 });
     const sent = await client.send(text);

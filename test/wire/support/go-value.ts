@@ -1,7 +1,7 @@
 // Converts packets to the representation that the wire test vectors use.
 
 import { toHex } from '../../../src/core/hashing/hash.js';
-import type { Dialect, Packet, SearchResult, Want } from '../../../src/core/protocol/packet.js';
+import type { Dialect, SearchResult, Want } from '../../../src/core/protocol/packet.js';
 import type { WirePacket } from '../../../src/wire/codec.js';
 
 type GoValue = { [name: string]: unknown };

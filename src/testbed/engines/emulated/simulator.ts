@@ -234,7 +234,10 @@ export abstract class Simulator implements Outbox {
 
   private read(bytes: Uint8Array, from: Peer, node: Node): WirePacket | undefined {
     const rejection = checkClusterHeader(bytes, node.cluster, from);
-    if (rejection !== undefined) return void this.emit(rejection);
+    if (rejection !== undefined) {
+      this.emit(rejection);
+      return undefined;
+    }
     const packet = this.decoded.read(bytes, node.peerDialect(from));
     if (typeof packet !== 'string') return packet;
     this.emit({ kind: 'dropped', reason: packet, from, bytes: bytes.length });
