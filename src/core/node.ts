@@ -248,7 +248,7 @@ export class Node {
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
-    if (this.cluster !== undefined && !hasValidEpochs(packet)) return this.drop('bad-epoch', from);
+    if (!hasValidEpochs(packet, this.cluster !== undefined)) return this.drop('bad-epoch', from);
     this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
@@ -512,9 +512,9 @@ export class Node {
    * Gives up on an origin's missing rumors below `nextId`, and records the gap in the log. The skipped rumors are never
    * delivered, even if they arrive later. Does nothing if no such rumor is missing.
    *
-   * @param from The peer whose packet led to the decision, if any.
+   * @param from The peer whose packet led to the decision.
    */
-  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer | undefined): void {
+  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
     if (nextId <= origin.nextId) return;
     if (origin.name === this.origin) this.sequenceRecovery?.onSkipping();
     this.parts.rumors.skip(origin, nextId, reason, from);

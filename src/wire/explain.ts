@@ -97,7 +97,6 @@ function dispositionOf(
 const VALIDATION_MESSAGES: Partial<Record<DropReason, string>> = {
   'bad-id': `rumor IDs must be between 1 and ${LIMITS.maxRumorId}`,
   oversize: `a strategy message must be at most ${LIMITS.strategyMessageBytes} bytes long`,
-  'bad-epoch': 'an epoch must be 16 lowercase hexadecimal digits, and the cluster fields must be in range',
   'bad-name': `a name must be 1 to ${LIMITS.nameBytes} bytes long`,
 };
 

@@ -106,6 +106,12 @@ describe('the order of epochs', () => {
     expect(dropsOf(member().receive(a, invalid))).toEqual(['bad-epoch']);
   });
 
+  test('a node outside a cluster enforces the length limit of request IDs', () => {
+    const { cluster } = message(1, 1, { requestId: 'r'.repeat(LIMITS.requestIdLength + 1) });
+    const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x', undefined, cluster));
+    expect(dropsOf(node)).toEqual(['bad-epoch']);
+  });
+
   test('the cluster fields survive encoding', () => {
     const sent = message(2, 1, { ...after(1, 300), requestId: 'é'.repeat(100), requestIndex: 7 });
     expect(decode(encode(sent, 'course'), 'course')).toEqual(sent);

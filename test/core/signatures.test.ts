@@ -3,6 +3,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
@@ -150,6 +151,13 @@ describe('signature verification', () => {
     const node = verifyingNode({ storage: new FakeDurableLog({ start: 3, nextIds: new Map([['Bob', 4]]), origins }) });
     node.receive(b, new Signer('Bob').sign(4, 'forged')).receive(a, rumor('Bob', 5, 'x'));
     expect(node.node.nextId('Bob')).toBe(6);
+  });
+
+  test('a signature under a forged epoch does not mute an unsigned origin outside a cluster', () => {
+    const node = verifyingNode().receive(a, rumor('Bob', 1, 'x'));
+    node.receive(b, new Signer(joinOrigin('Bob', '0'.repeat(16))).sign(1, 'forged')).receive(a, rumor('Bob', 2, 'y'));
+    expect(node.node.nextId('Bob')).toBe(3);
+    expect(dropsOf(node)).toEqual(['bad-epoch']);
   });
 
   test('a relay sends a new verifying peer the unsigned route rumors of an origin before a forged signature', () => {

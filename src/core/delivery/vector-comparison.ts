@@ -2,10 +2,8 @@
 // CPU time that small Statuses can consume.
 
 import type { Peer } from '../protocol/context.js';
-import { hasMalformedEpoch } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, DECLINED_ID, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
-import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
@@ -74,9 +72,7 @@ export class VectorComparison {
     const { rumors } = this.parts;
     const origin = rumors.find(name);
     if (origin === undefined) {
-      if (this.parts.cluster !== undefined && hasMalformedEpoch(name)) return;
-      if (utf8Length(name) <= LIMITS.nameBytes && rumors.wantsOrigin(name, nextId, this.from))
-        this.ahead.push(want(name, rumors.nextIdOf(name)));
+      if (rumors.wantsOrigin(name, nextId, this.from)) this.ahead.push(want(name, rumors.nextIdOf(name)));
       return;
     }
     if (this.nextIds[origin.slot] !== undefined) return;

@@ -11,11 +11,9 @@
 import type { NodeComponents } from '../delivery/components.js';
 import { solicitStatus } from '../delivery/statuses.js';
 import type { Peer } from '../protocol/context.js';
-import { hasMalformedEpoch } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, historyStatus, type Status, type Want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
-import { isValidOrigin } from '../protocol/validation.js';
 import type { History } from './history.js';
 
 /** The search for the version vector that decides which rumors a joining node declines. */
@@ -100,11 +98,10 @@ export class Join implements Timer {
 
   /** Declines the older history of one origin. Returns whether the node has skipped it immediately. */
   private decline({ identifier, nextId }: Want, from: Peer): boolean {
-    const { rumors, settings, cluster } = this.parts;
-    if (cluster !== undefined && hasMalformedEpoch(identifier)) return false;
+    const { rumors, settings } = this.parts;
     const wantedId = nextId - Math.floor(settings.joinHistory);
     if (wantedId <= rumors.nextIdOf(identifier)) return false;
-    const isValid = nextId <= LIMITS.maxRumorId + 1 && isValidOrigin(identifier);
+    const isValid = nextId <= LIMITS.maxRumorId + 1 && rumors.isValidOrigin(identifier);
     const origin = isValid ? rumors.getOrAddOrigin(identifier, from) : undefined;
     if (origin !== undefined) this.history.decline(origin, wantedId, from);
     return origin?.nextId === wantedId;

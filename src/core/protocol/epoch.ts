@@ -60,8 +60,13 @@ export function isEpoch(text: string): boolean {
   return EPOCH_PATTERN.test(text);
 }
 
-/** Returns whether an origin contains the separator but is not a name followed by an epoch. */
-export function hasMalformedEpoch(origin: string): boolean {
+/**
+ * Returns whether a node must reject an origin because of its epoch. In a cluster, the separator may appear only
+ * between a name and an epoch. Outside a cluster, every epoch is forged, and would let its sender bind a key to another
+ * node's name.
+ */
+export function hasInvalidEpoch(origin: string, isInCluster: boolean): boolean {
+  if (!isInCluster) return hasEpoch(origin);
   const at = origin.indexOf(SEPARATOR);
   return at === 0 || (at > 0 && !isEpoch(origin.slice(at + 1)));
 }

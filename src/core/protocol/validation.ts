@@ -1,6 +1,6 @@
 // Stateless validation of received packets and of the messages that clients send.
 
-import { epochOf, hasMalformedEpoch, isEpoch } from './epoch.js';
+import { epochOf, hasInvalidEpoch, isEpoch } from './epoch.js';
 import { limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
@@ -13,7 +13,6 @@ import {
   type RangeFingerprint,
   type Receipt,
   type Rumor,
-  rumor,
 } from './packet.js';
 import { utf8Length } from './utf8.js';
 
@@ -51,19 +50,19 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   }
 }
 
-/** Returns whether the epochs are well-formed in a packet that could add an origin or a rumor to a cluster node. */
-export function hasValidEpochs(packet: Packet): boolean {
-  if (packet.kind === 'rumor') return hasValidEpoch(packet);
-  if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasMalformedEpoch(origin));
+/** Returns whether the epochs are valid in a packet that could add an origin or a rumor to a node. */
+export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
+  if (packet.kind === 'rumor') return hasValidEpoch(packet, isInCluster);
+  if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasInvalidEpoch(origin, isInCluster));
   if (packet.kind !== 'status' || packet.history === undefined) return true;
   return packet.history.ranges.every(({ origin, anchor }) =>
-    anchor === undefined ? !hasMalformedEpoch(origin) : hasValidEpoch(anchor),
+    anchor === undefined ? !hasInvalidEpoch(origin, isInCluster) : hasValidEpoch(anchor, isInCluster),
   );
 }
 
-/** Returns whether a rumor's epoch and cluster fields, if it has any, are well-formed. */
-function hasValidEpoch({ origin, text, cluster }: Rumor): boolean {
-  if (hasMalformedEpoch(origin)) return false;
+/** Returns whether a rumor's epoch and cluster fields, if it has any, are valid. */
+function hasValidEpoch({ origin, text, cluster }: Rumor, isInCluster: boolean): boolean {
+  if (hasInvalidEpoch(origin, isInCluster)) return false;
   if (cluster === undefined) return true;
   const { requestId, previous } = cluster;
   if (requestId.length > LIMITS.requestIdLength) return false;
@@ -93,14 +92,9 @@ function isValidHistory({ ranges, after }: HistoryMessage): boolean {
 }
 
 function isValidRange({ origin, firstId, nextId, anchor }: HistoryRange): boolean {
-  if (!isValidOrigin(origin) || firstId < 1 || firstId > nextId || nextId > LIMITS.maxRumorId + 1) return false;
+  if (!isValidName(origin) || firstId < 1 || firstId > nextId || nextId > LIMITS.maxRumorId + 1) return false;
   if (anchor === undefined) return true;
   return anchor.origin === origin && anchor.id >= firstId && anchor.id < nextId && validatePacket(anchor) === undefined;
-}
-
-/** Returns whether a rumor may have this origin. */
-export function isValidOrigin(origin: string): boolean {
-  return validatePacket(rumor(origin, 1, '')) === undefined;
 }
 
 /** Returns whether a name may appear in a packet. */

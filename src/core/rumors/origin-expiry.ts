@@ -25,7 +25,6 @@ interface ExpiryTable {
   readonly origins: readonly Origin[];
   version: number;
   readonly listener: { removeOrigins(names: readonly string[]): void };
-  retainsMessagesOf(origin: Origin): boolean;
 }
 
 /** Tracks when each origin last published, and removes the origins that have expired. */
@@ -101,7 +100,7 @@ export class OriginExpiry implements Timer {
       const isStale = this.isOld(publishedAt);
       if (isStale !== origin.isStale) table.version++;
       origin.isStale = isStale;
-      if (isStale && origin.name !== context.origin && !table.retainsMessagesOf(origin)) expired.push(origin.name);
+      if (isStale && origin.name !== context.origin && !origin.hasMessages) expired.push(origin.name);
     }
     table.listener.removeOrigins(expired);
   }

@@ -14,12 +14,13 @@
 import { append } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
-import { nodeNameOf } from '../protocol/epoch.js';
+import { hasInvalidEpoch, nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import { type ClusterFields, hasSignature, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
+import { isValidName } from '../protocol/validation.js';
 import type { EpochIndex } from './epoch-index.js';
 import {
   type DataLossScope,
@@ -190,7 +191,7 @@ export class RumorStore {
    * Gives up on an origin's rumors below `nextId` and appends a gap to the log. Use `Node.skipOrigin`, which also
    * accepts the buffered rumors that follow the gap.
    */
-  skip(origin: Origin, nextId: number, reason: GapReason, from: Peer | undefined): void {
+  skip(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
     const { name, nextId: firstId } = origin;
     const { outbox } = this.context;
     const lastId = nextId - 1;
@@ -234,7 +235,12 @@ export class RumorStore {
 
   /** Returns whether to request an unknown origin from a peer whose next ID for that origin is `nextId`. */
   wantsOrigin(name: string, nextId: number, from: Peer): boolean {
-    return !this.declines(name, nextId) && this.hasOriginQuota(from);
+    return !this.declines(name, nextId) && this.isValidOrigin(name) && this.hasOriginQuota(from);
+  }
+
+  /** Returns whether this node would accept a rumor whose origin is `name`. */
+  isValidOrigin(name: string): boolean {
+    return isValidName(name) && !hasInvalidEpoch(name, this.epochs !== undefined);
   }
 
   /** Returns the origin with this name, adding it if necessary. Returns undefined if `from` has exhausted its quota. */
@@ -311,11 +317,6 @@ export class RumorStore {
   /** Starts expiring origins whose newest rumor is older than `maxAgeMs`. Must be called before `restore`. */
   startExpiry(context: Context & { readonly wallTime: number }, maxAgeMs: number): void {
     this.expiry = new OriginExpiry(context, this, maxAgeMs, this.limits.origins);
-  }
-
-  /** Returns whether this node can still send a message of the origin to a peer. */
-  retainsMessagesOf(origin: Origin): boolean {
-    return origin.hasMessages;
   }
 
   /** Accepts and returns an origin's next rumor if it is in the reorder buffer. Otherwise, returns undefined. */
