@@ -3,11 +3,10 @@
 import { formatAddress } from '../../core/protocol/address.js';
 import type { ClusterHeader } from '../../core/protocol/cluster.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
+import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
 
-/** Minimum interval between warnings about the same sender, in milliseconds. */
-const CLUSTER_WARNING_INTERVAL_MS = 60_000;
-/** Maximum number of senders to warn about per interval. Anyone can send datagrams from spoofed addresses. */
+/** Maximum number of senders to warn about per minute. */
 const MAX_WARNED_SENDERS = 8;
 
 /** Returns a listener for `dropped` events that logs cluster mismatches without flooding the log. */
@@ -16,14 +15,11 @@ export function createClusterWarner(
   report: DiagnosticReporter,
   now: () => number,
 ): (event: NodeEvent) => void {
-  const warnedAt = new Map<string, number>();
+  const throttle = new LogThrottle(MAX_WARNED_SENDERS, now);
   return (event) => {
     if (event.kind !== 'dropped' || (event.reason !== 'wrong-cluster' && event.header === undefined)) return;
-    const time = now();
-    for (const [peer, at] of warnedAt) if (time - at >= CLUSTER_WARNING_INTERVAL_MS) warnedAt.delete(peer);
     const peer = formatAddress(event.from);
-    if (warnedAt.size >= MAX_WARNED_SENDERS || warnedAt.has(peer)) return;
-    warnedAt.set(peer, time);
+    if (!throttle.allows(peer)) return;
     report('warn', `dropping datagrams from ${peer}: ${describeMismatch(cluster, event.header)}`, {
       peer,
       reason: event.reason,

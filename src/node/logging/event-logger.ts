@@ -6,6 +6,7 @@ import { nodeNameOf, splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../core/protocol/names.js';
 import type { LogFields } from './log-options.js';
+import { LogThrottle } from './log-throttle.js';
 import type { Logger } from './logger.js';
 
 /**
@@ -29,8 +30,12 @@ export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
 /** Returns an event listener that logs the event kinds from `loggedEventKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
   const counts = { collision: 0, 'name-conflict': 0, undelivered: 0 };
-  const signatureWarnings = new OriginThrottle(now);
-  const gapWarnings = new OriginThrottle(now);
+  const signatureWarnings = new LogThrottle(MAX_LOGGED_ORIGINS, now);
+  // Each reason has its own limit, so that the expected gaps of a join cannot hide the loss of messages.
+  const gapWarnings = {
+    unavailable: new LogThrottle(MAX_LOGGED_ORIGINS, now),
+    declined: new LogThrottle(MAX_LOGGED_ORIGINS, now),
+  };
   return (event) => {
     if (event.kind === 'peer-discovered') logger.log('info', 'discovered a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'peer-removed') logger.log('info', 'removed a peer', { peer: formatAddress(event.peer) });
@@ -41,7 +46,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
     else if (event.kind === 'gap') {
       const { origin, firstId, lastId, reason } = event;
       const level = reason === 'declined' ? 'info' : 'warn';
-      if (gapWarnings.allows(origin))
+      if (gapWarnings[reason].allows(origin))
         logger.log(level, GAP_MESSAGES[reason], { ...splitOrigin(origin), firstId, lastId });
     } else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
     else if (event.kind === 'route-repair') {
@@ -67,7 +72,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
 function warnAboutSignature(
   { rumor, reason, from }: NodeEvent & { kind: 'dropped' },
   logger: Logger,
-  throttle: OriginThrottle,
+  throttle: LogThrottle,
 ): void {
   // Conflicting rumors from one origin (forks) are reported by a separate warning.
   if (rumor === undefined || reason === 'forked') return;
@@ -77,24 +82,8 @@ function warnAboutSignature(
     logger.log('warn', signatureWarning(rumor.origin), { reason, id: rumor.id, peer: formatAddress(from) });
 }
 
-/** Allows at most one log entry per origin per minute, so that a remote node cannot flood the log. */
-class OriginThrottle {
-  private readonly warnedAt = new Map<string, number>();
-
-  constructor(private readonly now: () => number) {}
-
-  allows(origin: string): boolean {
-    const now = this.now();
-    if (now - (this.warnedAt.get(origin) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return false;
-    if (this.warnedAt.size >= MAX_TRACKED_ORIGINS) this.warnedAt.clear();
-    this.warnedAt.set(origin, now);
-    return true;
-  }
-}
-
-const WARNING_INTERVAL_MS = 60_000;
-/** Maximum number of origins to track for rate limiting. An attacker can make up any number of origin names. */
-const MAX_TRACKED_ORIGINS = 1_024;
+/** Maximum number of origins per minute for which invalid signatures are logged. The same limit applies to gaps. */
+const MAX_LOGGED_ORIGINS = 32;
 
 function signatureWarning(origin: string): string {
   return `dropping messages from "${escapeName(nodeNameOf(origin))}" that have no valid signature; they may be forged, or the origin may be using a different key, not signing its messages, or missing from -trusted-keys`;
@@ -102,7 +91,7 @@ function signatureWarning(origin: string): string {
 
 const GAP_MESSAGES = {
   unavailable:
-    'skipped messages that no reachable peer has any more; to let nodes catch up after longer absences, raise the retention limits of the peers',
+    'skipped messages that no reachable peer still has; to let nodes catch up after longer absences, raise the retention limits of the peers',
   declined: 'skipped old messages because of the joinHistory setting',
 };
 

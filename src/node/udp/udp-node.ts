@@ -17,8 +17,10 @@ import type { DisseminationFactory } from '../../core/dissemination/built-in-str
 import type { Node, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
+import { formatOrigin } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
+import { escapeName } from '../../core/protocol/names.js';
 import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
@@ -256,12 +258,12 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     const { withheld } = this.endpoint.node;
     if (withheld === undefined) return;
     this.hasReportedWithheld = true;
-    const { origin } = withheld;
+    const origin = formatOrigin(withheld.origin);
     const peer = formatAddress(withheld.peer);
     const reason = 'the peer first needs many route rumors that this node must fetch from its other peers';
     this.parts.report(
       'warn',
-      `delaying messages from "${origin}" to ${peer}: ${reason}; if they do not arrive, start the peer with -sign`,
+      `delaying messages from "${escapeName(origin)}" to ${peer}: ${reason}; if they do not arrive, start the peer with -sign`,
       {
         origin,
         peer,

@@ -98,6 +98,17 @@ describe('Logger', () => {
     ).toEqual(['Ann 1', 'Bob 1', 'Ann 62', 'Bob 62']);
   });
 
+  test('Logger limits the entries about gaps in many origins, separately for each reason', async () => {
+    const lines = await logged('info', 'pretty', (logger) => {
+      const listener = createEventLogger(logger, () => 0);
+      for (let at = 0; at < 2_000; at++)
+        listener({ kind: 'gap', origin: `n${at}`, firstId: 1, lastId: 2, reason: 'declined' });
+      listener({ kind: 'gap', origin: 'n0', firstId: 3, lastId: 4, reason: 'unavailable' });
+    });
+    expect(lines).toHaveLength(33);
+    expect(lines.at(-1)).toContain('firstId=3');
+  });
+
   test('Logger logs peer changes at info level and dropped datagrams at debug level', async () => {
     const from = { host: '::1', port: 5000 };
     const lines = await logged('debug', 'pretty', (logger) => {
