@@ -10,6 +10,7 @@
 import { CLUSTER_NAME_PATTERN, type ClusterHeader, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
 import type { NodeEvent } from '../core/protocol/events.js';
 import type { Peer } from '../core/protocol/peer.js';
+import { allocateDatagram } from './slab.js';
 
 export const CLUSTER_MARKER = 0x07;
 /** The format whose payload is an unencrypted GossipPacket. */
@@ -42,21 +43,10 @@ function headerEnd(datagram: Uint8Array): number {
   return length === 0 || length > MAX_CLUSTER_NAME_BYTES || end > datagram.length ? 0 : end;
 }
 
-/** Size of the buffers that small datagrams share, in bytes. A buffer per datagram would be slow to allocate. */
-const SLAB_BYTES = 16_384;
-let slab = new Uint8Array(0);
-let slabUsed = 0;
-
-function allocate(bytes: number): Uint8Array {
-  if (bytes > SLAB_BYTES / 8) return new Uint8Array(bytes);
-  if (slabUsed + bytes > slab.length) [slab, slabUsed] = [new Uint8Array(SLAB_BYTES), 0];
-  return slab.subarray(slabUsed, (slabUsed += bytes));
-}
-
 /** Returns the datagram that carries an encoded packet in `cluster`. Outside a cluster, this is the packet itself. */
 export function withClusterHeader(packet: Uint8Array, cluster: string | undefined): Uint8Array {
   if (cluster === undefined) return packet;
-  const datagram = allocate(NAME_OFFSET + cluster.length + packet.length);
+  const datagram = allocateDatagram(NAME_OFFSET + cluster.length + packet.length);
   datagram[0] = CLUSTER_MARKER;
   datagram[1] = PLAIN_FORMAT;
   datagram[2] = cluster.length;

@@ -55,6 +55,7 @@ import {
   writeTextField,
   writeUintField,
 } from './protobuf.js';
+import { allocateDatagram } from './slab.js';
 import { plainStatusSize, readStatus, writeStatus } from './status-message.js';
 
 /** A packet that path-layer.ts handles and that the core never sees. */
@@ -99,16 +100,8 @@ const FIELDS = Object.values(PACKET_FIELD_NUMBERS).reduce(
 const reader = new ProtobufReader();
 const RUMOR_CODEC = { read: readRumor, write: writeRumor };
 
-/**
- * Size of the buffers that small datagrams share, in bytes. The size is modest because one retained datagram keeps its
- * whole slab alive.
- */
-const SLAB_BYTES = 16_384;
-const MAX_SLAB_DATAGRAM_BYTES = SLAB_BYTES / 8;
 /** Maximum size of a datagram that a loop copies faster than `set`, which needs a temporary view. */
 const MAX_LOOP_COPY_BYTES = 256;
-let slab = new Uint8Array(SLAB_BYTES);
-let slabUsed = 0;
 
 /**
  * Decodes a datagram. This function never throws. It skips the header of any cluster, so a node must call
@@ -275,24 +268,10 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
 /** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
 export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
   const size = writePacket(packet, dialect, 0);
-  if (size > MAX_SLAB_DATAGRAM_BYTES) return scratch.slice(0, size);
-  const bytes = allocateFromSlab(size);
+  const bytes = allocateDatagram(size);
   if (size > MAX_LOOP_COPY_BYTES) bytes.set(scratch.subarray(0, size));
   else for (let offset = 0; offset < size; offset++) bytes[offset] = scratch[offset] as number;
   return bytes;
-}
-
-/**
- * Allocates a small datagram from a shared slab. Allocating a separate typed array would take 0.4 µs, which would
- * account for most of the 0.55 µs needed to encode a packet.
- */
-function allocateFromSlab(size: number): Uint8Array {
-  if (size > slab.length - slabUsed) {
-    slab = new Uint8Array(SLAB_BYTES);
-    slabUsed = 0;
-  }
-  slabUsed += size;
-  return slab.subarray(slabUsed - size, slabUsed);
 }
 
 const RUMOR_ORIGIN = 0x0a;

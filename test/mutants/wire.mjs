@@ -49,7 +49,7 @@ export const WIRE = [
   ['tree-packet-is-dropped-after-full-datagram', 'endpoint.ts', 'if (isTreeAlone) send(tree);', ''],
   [
     'slab-overwrites-sent-datagrams',
-    'codec.ts',
+    'slab.ts',
     'slab = new Uint8Array(SLAB_BYTES);\n    slabUsed = 0;',
     'slabUsed = 0;',
   ],
