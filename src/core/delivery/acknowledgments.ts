@@ -81,13 +81,11 @@ export class Acknowledgments implements Timer {
       else origins.add(origin);
     }
     if (peers.hasCapability(peer, Capability.bundles)) this.acknowledgeExtended(session, origins, unknown);
-    else if (
-      this.mayAcknowledge(
-        session,
-        unknown.filter((rumor) => this.nextIdFor(rumor) !== 1).length === unacknowledged.length,
-      )
-    )
-      context.outbox.send(fullStatusFor(this.parts, peer, [...origins]), peer);
+    else {
+      const rejected = unknown.filter((rumor) => this.nextIdFor(rumor) !== 1);
+      if (this.mayAcknowledge(session, rejected.length === unacknowledged.length))
+        context.outbox.send(fullStatusFor(this.parts, peer, [...origins]), peer);
+    }
     session.unacknowledged = [];
     session.hasNewRumor = false;
     session.ackDueAt = undefined;
@@ -128,11 +126,9 @@ export class Acknowledgments implements Timer {
    */
   private acknowledgeExtended({ peer }: Session, origins: Set<Origin>, unknown: readonly Rumor[]): void {
     const { context, rumors, vector } = this.parts;
-    if (
-      !this.sender.isLoaded &&
-      unknown.length === 0 &&
-      !(rumors.expiry && [...origins].some(({ isStale }) => isStale))
-    ) {
+    // The full vector omits stale origins, so it would not acknowledge their rumors.
+    const hasStale = rumors.expiry !== undefined && [...origins].some(({ isStale }) => isStale);
+    if (!this.sender.isLoaded && unknown.length === 0 && !hasStale) {
       if (vector.fits(MAX_CHEAP_STATUS_BYTES)) return void context.outbox.send(vector.all(), peer);
       for (const origin of rumors.recentOrigins(context.now - RECENT_CHANGE_WINDOW_MS)) origins.add(origin);
     }
@@ -143,8 +139,9 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * Returns the next ID with which to acknowledge a rumor of an unknown origin. A first rumor that has not added its
-   * origin was rejected for lack of a slot. It is reported as received, so that the peer does not retransmit it.
+   * Returns the next ID with which to acknowledge a rumor of an unknown origin. If the origin is still unknown after
+   * its first rumor, the origin table was full. That rumor is reported as received, so that the peer does not
+   * retransmit it.
    */
   private nextIdFor({ origin, id }: Rumor): number {
     if (this.parts.rumors.declines(origin, id + 1)) return DECLINED_ID;

@@ -14,9 +14,10 @@ export interface RequestedRumors {
 
 /** Returns the version vector. In a cluster, earlier epochs come first, so that a map by name keeps the latest one. */
 export function listVersionVector(node: NodeView): readonly Want[] {
-  const rank = ({ identifier }: Want): number =>
-    Number(resolveOrigin(node, { origin: nodeNameOf(identifier) }) === identifier);
-  return node.vector().toSorted((a, b) => rank(a) - rank(b));
+  const isLatest = ({ identifier }: Want): boolean =>
+    resolveOrigin(node, { origin: nodeNameOf(identifier) }) === identifier;
+  const vector = node.vector();
+  return [...vector.filter((entry) => !isLatest(entry)), ...vector.filter(isLatest)];
 }
 
 /** Returns the origin that a client refers to. Without an epoch, this is the node's latest known epoch. */

@@ -176,7 +176,7 @@ export class BlockStore {
    * Returns the locations of the given blocks, merging blocks in adjacent slots into one extent. Returns undefined if a
    * block is missing. Without packet loss, blocks arrive in order and usually form a single extent.
    */
-  findExtents(hashes: Iterable<string>): readonly Extent[] | undefined {
+  private findExtents(hashes: Iterable<string>): readonly Extent[] | undefined {
     const extents: { slot: number; bytes: number }[] = [];
     for (const hash of hashes) {
       const block = this.volume.blocks.get(hash);
