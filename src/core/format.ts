@@ -3,7 +3,7 @@ import { BINARY_UNITS } from './units.js';
 
 /** Formats a size in the largest binary unit that fits, for example `3.5 MiB` or `512 bytes`. */
 export function formatBytes(bytes: number): string {
-  let text = `${Math.round(bytes)} bytes`;
+  let text = Math.round(bytes) === 1 ? '1 byte' : `${Math.round(bytes)} bytes`;
   for (const [unit, size] of Object.entries(BINARY_UNITS))
     if (bytes >= size) text = `${(bytes / size).toFixed(1)} ${unit}`;
   return text;

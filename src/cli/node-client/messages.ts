@@ -22,7 +22,7 @@ import {
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { ErrorWithHint, type Io, readArgument, UsageError } from '../io.js';
-import { formatJsonMessage, printList } from '../output/format-values.js';
+import { formatJsonMessage, formatPublisher, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 import { sendLines } from './send-lines.js';
 
@@ -98,14 +98,22 @@ function readFilter({ origin = '', conversation = '', kind }: FilterFlags): Mess
 function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
   const from = message.receivedFrom === '' ? '-' : message.receivedFrom;
   const fourth = kind === MessageKind.MESSAGE_KIND_PRIVATE ? message.destination : String(message.id || '-');
-  return [String(message.offset), formatTimeOfDay(message), message.origin, fourth, from, formatText(message)];
+  return [
+    String(message.offset),
+    formatTimeOfDay(message),
+    formatPublisher(message),
+    fourth,
+    from,
+    formatText(message),
+  ];
 }
 
 /** Returns the payload of a message, or a description of a gap. */
 function formatText({ text, gap }: NodeMessage): string {
   if (gap === undefined) return text;
   const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
-  return `[gap: skipped ${ids} (${enumToString(GapReason, gap.reason)})]`;
+  const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : 'no longer available';
+  return `[gap: skipped ${ids}, ${reason}]`;
 }
 
 /** Formats a message as one line of proto3 JSON. */
@@ -115,11 +123,11 @@ export function formatMessageJson(message: NodeMessage): string {
 
 /** Formats a message as one line of text. */
 function formatMessage(message: NodeMessage): string {
-  const { origin, id, destination, node } = message;
+  const { id, destination, node } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${formatText(message)}`)}\n`;
+  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}: ${formatText(message)}`)}\n`;
 }
 
 /** Formats the time at which a message was accepted as HH:MM:SS.mmm in UTC. */
@@ -198,7 +206,7 @@ async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<
     io.out(`sent to ${escapeName(flags.to)} as a private message from ${escapeName(response.origin)}\n`);
   else
     io.out(
-      `published as ${response.id === 0 ? 'a simple message' : `rumor ${response.id}`} from ${escapeName(response.origin)}\n`,
+      `published as ${response.id === 0 ? 'a simple message' : `rumor ${response.id}`} from ${escapeName(formatPublisher(response))}\n`,
     );
 }
 

@@ -11,7 +11,7 @@ import { escapeName } from '../../core/protocol/names.js';
 import { BatchSendMessagesResponse } from '../../gen/peerster/v1/node.js';
 import { detectEncoding } from '../../testbed/scenario/decode-text.js';
 import { ErrorWithHint, type Io, openStandardInput } from '../io.js';
-import { formatJsonMessage } from '../output/format-values.js';
+import { formatJsonMessage, formatPublisher } from '../output/format-values.js';
 import { type NodeClientFlags, withNodeConnection } from './node-client-parser.js';
 
 /** Size at which a batch is sent even if more lines are available. It is well below the size limit of a request. */
@@ -74,7 +74,7 @@ export async function sendLines(flags: NodeClientFlags & { readonly minReplicas?
     throw new ErrorWithHint(message, `Published ${formatCount(published, 'line')}. ${rest}`);
   }
   if (flags.json) return;
-  const origin = last === undefined ? '' : ` from ${escapeName(last.origin)}`;
+  const origin = last === undefined ? '' : ` from ${escapeName(formatPublisher(last))}`;
   io.out(`published ${formatCount(published, 'line')}${origin}${last?.lastId ? `, up to rumor ${last.lastId}` : ''}\n`);
 }
 

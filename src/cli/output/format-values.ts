@@ -2,6 +2,7 @@
 
 import type { PortAccess } from '../../api/access/port-access.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
+import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Io } from '../io.js';
 
@@ -114,4 +115,9 @@ export function formatProgressBar(done: number, total: number, rate: number, res
   const fraction = total === 0 ? 0 : Math.min(1, done / total);
   const full = Math.round(fraction * PROGRESS_BAR_WIDTH);
   return `[${'#'.repeat(full)}${'-'.repeat(PROGRESS_BAR_WIDTH - full)}] ${Math.floor(fraction * 100)}%  ${formatBytes(rate)}/s${rest}`;
+}
+
+/** Formats the origin of a message. In a cluster, it includes the epoch, because IDs restart in each epoch. */
+export function formatPublisher(message: { readonly origin: string; readonly epoch?: string | undefined }): string {
+  return formatOrigin(originOf(message));
 }
