@@ -159,7 +159,7 @@ function FileTableRow({
       <td>
         <FileActions session={session} row={row} />{' '}
         {download === undefined && (
-          <ConfirmButton question="Delete this file from the node?" confirmLabel="Delete" onCommand={deleteFile}>
+          <ConfirmButton question="Delete this file?" confirmLabel="Delete" onCommand={deleteFile}>
             Delete
           </ConfirmButton>
         )}

@@ -4,6 +4,7 @@
 import { useSignal } from '@preact/signals';
 import { Component } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
+import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
@@ -215,7 +216,7 @@ class MessageRow extends Component<MessageRowProps> {
     return next.message !== this.props.message || next.via !== this.props.via || next.isOwn !== this.props.isOwn;
   }
 
-  override render({ message: { origin, id, text, acceptTime, kind, gap }, isOwn, via }: MessageRowProps) {
+  override render({ message: { origin, epoch, id, text, acceptTime, kind, gap }, isOwn, via }: MessageRowProps) {
     if (gap !== undefined)
       return (
         <li class="message">
@@ -230,7 +231,9 @@ class MessageRow extends Component<MessageRowProps> {
       <li class={isOwn ? 'message own' : 'message'}>
         <p class="metadata">
           <bdi class="author">{origin}</bdi>{' '}
-          {kind === MessageKind.RUMOR && <span title={`Message ${id} from ${origin}`}>#{id}</span>}{' '}
+          {kind === MessageKind.RUMOR && (
+            <span title={`Message ${id} from ${formatOrigin(originOf({ origin, epoch }))}`}>#{id}</span>
+          )}{' '}
           {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}{' '}
           {via !== '' && (
             <span>

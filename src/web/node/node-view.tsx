@@ -90,7 +90,7 @@ function NodeHeader({ session, info }: { readonly session: NodeSession; readonly
         <bdi>{name?.node ?? info?.name ?? 'Node'}</bdi>
       </h1>
       {info && <NodeProperties info={info} />}
-      {name === undefined && info && <StartCommand peer={info.gossipAddress} />}
+      {name === undefined && info && <StartCommand info={info} />}
       {name === undefined && (
         <ConfirmButton
           question="Shut down this node? This page will stop working."
@@ -104,11 +104,18 @@ function NodeHeader({ session, info }: { readonly session: NodeSession; readonly
   );
 }
 
-function NodeProperties({ info: { gossipAddress, uiAddress, startTime, strategy, version } }: { readonly info: Node }) {
+function NodeProperties({ info }: { readonly info: Node }) {
+  const { cluster, gossipAddress, uiAddress, startTime, strategy, version } = info;
   return (
     <dl class="properties">
       {!gossipAddress.startsWith('virtual:') && <Address label="Gossip address" address={gossipAddress} />}
       {uiAddress !== '' && <Address label="API" address={uiAddress} />}
+      {cluster !== '' && (
+        <div>
+          <dt>Cluster</dt>
+          <dd>{cluster}</dd>
+        </div>
+      )}
       {startTime && (
         <div>
           <dt>Started</dt>
@@ -137,9 +144,10 @@ function Address({ label, address }: { readonly label: string; readonly address:
   );
 }
 
-/** Displays a shell command that starts another node with this node as its peer. */
-function StartCommand({ peer }: { readonly peer: string }) {
-  const command = `peerster node -UIPort=0 -GUIPort=0 -gossipAddr=127.0.0.1:0 -peers=${peer}`;
+/** Displays a shell command that starts another node in the same mode, with this node as its peer. */
+function StartCommand({ info: { cluster, gossipAddress, strategy } }: { readonly info: Node }) {
+  const mode = (cluster === '' ? '' : ` -cluster=${cluster}`) + (strategy === 'simple' ? ' -simple' : '');
+  const command = `peerster node -UIPort=0 -GUIPort=0 -gossipAddr=127.0.0.1:0 -peers=${gossipAddress}${mode}`;
   return (
     <details class="start-command">
       <summary>Start a neighbor</summary>
