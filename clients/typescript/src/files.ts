@@ -14,8 +14,8 @@ import {
 import { PeersterError } from './errors.js';
 import type { CallOptions } from './options.js';
 
-/** The bytes of a file, in pieces of any size. */
-export type FileContent = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+/** The bytes of a file, either whole or in pieces of any size. */
+export type FileContent = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** Maximum file data per request. gRPC rejects messages larger than 4 MiB. */
 const MAX_REQUEST_BYTES = 262_144;
@@ -53,7 +53,7 @@ async function* uploadRequests(
 ): AsyncGenerator<ShareFileRequest> {
   yield* singleRequest({ $case: 'name', value: name });
   try {
-    for await (const bytes of content)
+    for await (const bytes of content instanceof Uint8Array ? [content] : content)
       for (let offset = 0; offset < bytes.length; offset += MAX_REQUEST_BYTES)
         yield* singleRequest({ $case: 'data', value: bytes.subarray(offset, offset + MAX_REQUEST_BYTES) });
   } catch (error) {

@@ -371,7 +371,7 @@ export class Node implements AsyncDisposable {
   /**
    * Uploads a file to the node and shares it. Other nodes find the file by name and download it by metahash.
    *
-   * @param content - The file's bytes, in pieces of any size. If the iterator throws, nothing is shared.
+   * @param content - The file's bytes, whole or in pieces of any size. If the iterator throws, nothing is shared.
    * @throws {PeersterError} `INVALID_FILE`, `TOO_MANY_FILES` or `DISK_FAILED`.
    */
   share(name: string, content: FileContent, options: CallOptions = {}): Promise<NodeFile> {
