@@ -138,7 +138,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'data',
       placeholder: 'DIR',
-      description: 'persist the log, peers and file chunks in this directory across restarts (default: no persistence)',
+      description: 'persist the log, peers and files in this directory across restarts (default: no persistence)',
     },
     {
       name: 'sync',
