@@ -153,6 +153,13 @@ describe('signature verification', () => {
     expect(node.node.nextId('Bob')).toBe(6);
   });
 
+  test('a forged signature does not mute an unsigned origin that was evicted from the origin table', () => {
+    const node = verifyingNode().receive(a, rumor('Bob', 1, 'x'));
+    node.node.removeOrigins(['Bob']);
+    node.receive(b, new Signer('Bob').sign(2, 'forged')).receive(a, rumor('Bob', 3, 'y'));
+    expect(node.node.nextId('Bob')).toBe(4);
+  });
+
   test('a signature under a forged epoch does not mute an unsigned origin outside a cluster', () => {
     const node = verifyingNode().receive(a, rumor('Bob', 1, 'x'));
     node.receive(b, new Signer(joinOrigin('Bob', '0'.repeat(16))).sign(1, 'forged')).receive(a, rumor('Bob', 2, 'y'));

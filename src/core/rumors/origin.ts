@@ -57,6 +57,8 @@ export class Origin {
   isSigned = false;
   /** Whether the newest rumor is so old that the version vector omits the origin (see origin-expiry.ts). */
   isStale = false;
+  /** Set if a tombstone showed that the origin had rumors. The field is only declared, so that it takes no space. */
+  declare wasRemoved?: true;
   private rumors: Rumor[] = [];
   /** The messages from before the last restart, which stay on disk. */
   private restored: RestoredMessages | undefined;

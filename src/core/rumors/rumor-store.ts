@@ -251,6 +251,7 @@ export class RumorStore {
     const origin = this.admit(name, from, this.peers.isTrusted(from));
     if (nextId === undefined) return origin;
     origin.skipTo(nextId);
+    if (nextId > 1) origin.wasRemoved = true;
     this.version++;
     this.tombstones?.delete(name);
     this.log.durable?.persistOrigin?.({ name, nextId, nextHop: from });

@@ -72,9 +72,12 @@ export class RumorVerifier {
 
   /** Returns whether the node of an origin that is not bound to a key has published a rumor, in any epoch. */
   private hasUnsignedRumors(name: string): boolean {
-    // Only a route remains of evicted messages and of a reference node's route rumors. A gap alone proves nothing.
-    for (const origin of this.rumors.epochs?.originsOf(nodeNameOf(name)) ?? [this.rumors.find(name)])
-      if (origin !== undefined && (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined)) return true;
+    // Evicted messages and a reference node's route rumors leave only a route, and a removed origin leaves only a
+    // tombstone. A gap alone proves nothing.
+    for (const origin of this.rumors.epochs?.originsOf(nodeNameOf(name)) ?? [this.rumors.find(name)]) {
+      if (origin === undefined) continue;
+      if (origin.nextId > origin.firstRetainedId || origin.nextHop !== undefined || origin.wasRemoved) return true;
+    }
     return false;
   }
 
