@@ -112,6 +112,12 @@ describe('the order of epochs', () => {
     expect(dropsOf(node)).toEqual(['bad-epoch']);
   });
 
+  test('request IDs count toward the size limit of the log', () => {
+    const node = member({ settings: { maxLogBytes: 250 } });
+    for (let id = 1; id <= 5; id++) node.receive(a, message(1, id, { requestId: String(id).repeat(100) }));
+    expect(delivered(node)).toEqual(['1.4', '1.5']);
+  });
+
   test('the cluster fields survive encoding', () => {
     const sent = message(2, 1, { ...after(1, 300), requestId: 'é'.repeat(100), requestIndex: 7 });
     expect(decode(encode(sent, 'course'), 'course')).toEqual(sent);

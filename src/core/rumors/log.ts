@@ -21,8 +21,8 @@ export class MessageLog {
   /** Position of the oldest entry that has not been evicted. */
   oldest = 0;
   /**
-   * If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. The field
-   * is only declared, so that it takes no space in other logs.
+   * If set, collects the evicted entries for a reader that must see every entry. The reader empties the array. The
+   * field is only declared, so that it takes no space in other logs.
    */
   declare evicted?: LogEntry[];
   private entries: LogEntry[] = [];
@@ -80,7 +80,7 @@ export class MessageLog {
     this.durable?.append(entry, raw);
     if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
     this.entries = append(this.entries, entry);
-    this.bytes += entry.text.length + extraBytes;
+    this.bytes += payloadBytes(entry) + extraBytes;
     if (entry.kind === 'private') (this.privatePositions ??= new PositionIndex()).add(position);
     this.evictExcess();
     return position;
@@ -148,7 +148,7 @@ export class MessageLog {
   private takeEntry(position: number): LogEntry {
     const evictedCount = this.oldest - this.firstPosition;
     const entry = this.entries[evictedCount - 1] as LogEntry;
-    this.bytes -= entry.text.length + (this.extraBytes?.get(position) ?? 0);
+    this.bytes -= payloadBytes(entry) + (this.extraBytes?.get(position) ?? 0);
     this.extraBytes?.delete(position);
     this.entries[evictedCount - 1] = EVICTED_ENTRY;
     if (evictedCount * 2 < this.entries.length) return entry;
@@ -274,6 +274,11 @@ export interface RumorArchive {
   findFrom(origin: string, id: number): Rumor | undefined;
   /** Permanently raises an origin's `firstId` to at least `id`, because messages below that ID may be missing. */
   startAt(origin: string, id: number): void;
+}
+
+/** Returns the approximate size of an entry's payload and request ID, in bytes. */
+function payloadBytes({ text, cluster }: LogEntry): number {
+  return text.length + (cluster?.requestId.length ?? 0);
 }
 
 /** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
