@@ -51,6 +51,11 @@ export class MessageLog {
     return this.durable === undefined ? this.next : Math.max(this.oldest, this.durable.persistedEnd);
   }
 
+  /** Position of the oldest retained entry that this run has appended. Reading an earlier entry decodes it. */
+  get oldestOfRun(): number {
+    return Math.max(this.oldest, this.firstPosition);
+  }
+
   /** The position at which the next entry will be appended. */
   get next(): number {
     return this.firstPosition + this.entries.length;

@@ -366,10 +366,13 @@ export class RumorStore {
     this.messageLog?.durable?.persistImpliedRange(name, impliedRange ?? { from: 0, to: 0 });
   }
 
-  /** Returns a rumor's log entry if it is among the most recent entries. Route rumors have no log entry. */
+  /**
+   * Returns a rumor's log entry if it is among the most recent entries of this run. Route rumors have no log entry.
+   * Restored entries are not searched, because decoding them for every acknowledged rumor would slow down a catch-up.
+   */
   recentEntry({ id, origin }: Rumor): LogEntry | undefined {
     const { log } = this;
-    for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - RECENT_ENTRIES); position--) {
+    for (let position = log.next - 1; position >= Math.max(log.oldestOfRun, log.next - RECENT_ENTRIES); position--) {
       const entry = log.at(position);
       if (entry.id === id && entry.origin === origin && entry.kind !== 'gap') return entry;
     }

@@ -1,0 +1,26 @@
+// Tests the cost of serving a peer from a restored log.
+
+import { expect, test, vi } from 'vitest';
+import { LogRestorer } from '../../../src/node/storage/open-node-storage.js';
+import { peer, vector } from '../../core/node-harness.js';
+import { TestLogDisk } from './log/test-log-disk.js';
+import { StorageHarness } from './storage-harness.js';
+
+test('a restarted node decodes each message only a few times while a peer catches up', () => {
+  const count = 200;
+  const disk = new TestLogDisk();
+  const first = new StorageHarness(disk, { seed: 1 });
+  first.node.publish(...Array.from({ length: count }, (_, index) => `message ${index}`));
+  first.close();
+  const { node } = new StorageHarness(disk, { seed: 2, settings: { antiEntropy: 1_000 } });
+  const read = vi.spyOn(LogRestorer.prototype, 'read');
+  let nextId = 1;
+  for (let round = 0; round < count && nextId <= count; round++) {
+    node.receive(peer(1), vector('Ann', nextId)).wait(10);
+    for (const { rumor } of node.takeRumors()) if (rumor.id === nextId) nextId++;
+  }
+  const reads = read.mock.calls.length;
+  read.mockRestore();
+  expect(nextId).toBe(count + 1);
+  expect(reads).toBeLessThan(5 * count);
+});
