@@ -142,6 +142,18 @@ describe('forged packets from an unvalidated address', () => {
     expect(dropsOf(node)).toEqual(['unsolicited']);
   });
 
+  test('a node does not forward a forged successor of its own epoch', () => {
+    const node = member({ name: 'Ann', epoch: epoch(1) }).publish('own');
+    node.clear().receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId)));
+    expect([delivered(node), dropsOf(node)]).toEqual([['own'], ['bad-epoch']]);
+  });
+
+  test('a relayed successor that describes a running epoch as expired causes no gap', () => {
+    const node = guarded().receive(a, message(1, 1), message(2, 1, after(1, LIMITS.maxRumorId, 1)));
+    answerPolls(node, ann(1), 2, 10);
+    expect(delivered(node.receive(a, message(1, 2)))).toEqual(['1.1', '2.1', '1.2']);
+  });
+
   test('the first message from a validated peer replaces a forged one', () => {
     const node = guarded().receive(outsider, message(2, 1, after(1, 99), 'forged'));
     answerPolls(node.receive(a, message(2, 1, after(1, 2))), ann(1), 1, 6);

@@ -58,8 +58,7 @@ export class EpochOrder implements Timer {
     const { context, peers, vector } = this.parts;
     const previous = joinOrigin(nodeNameOf(rumor.origin), link.epoch);
     const nextId = this.nextIdOf(previous);
-    // This node's current epoch has not ended, so a message that names it is forged.
-    if (previous === context.origin || this.isSettled(previous, link)) return false;
+    if (this.isSettled(previous, link)) return false;
     const earlier = this.held.get(rumor.origin);
     if (earlier !== undefined && (peers.isValidated(earlier.from) || !peers.isValidated(from))) return true;
     if (earlier === undefined && this.held.size >= LIMITS.heldEpochs) {
@@ -147,8 +146,12 @@ export class EpochOrder implements Timer {
   /** Returns whether there is nothing to wait for, because the previous epoch is complete or has expired. */
   private isSettled(previous: string, { lastId, publishedAt }: PreviousEpoch): boolean {
     const { rumors } = this.parts;
-    if (rumors.find(previous) !== undefined) return this.nextIdOf(previous) > lastId;
-    return rumors.declines(previous, lastId + 1) || (publishedAt > 0 && rumors.expiry?.isOld(publishedAt) === true);
+    const isOld = (time: number): boolean => time > 0 && rumors.expiry?.isOld(time) === true;
+    const origin = rumors.find(previous);
+    if (origin === undefined) return rumors.declines(previous, lastId + 1) || isOld(publishedAt);
+    // A message that describes an active epoch as expired is forged. It must not cause a gap even if it comes from a
+    // validated peer, because a peer that does not have the epoch accepts and forwards the message without waiting.
+    return origin.nextId > lastId || (isOld(publishedAt) && !isOld(rumors.publishedAtOf(origin)));
   }
 
   private nextIdOf(origin: string): number {

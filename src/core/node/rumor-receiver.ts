@@ -10,7 +10,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
-import { nodeNameOf } from '../protocol/epoch.js';
+import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { hasSignature, type Rumor, rumor } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
@@ -45,7 +45,7 @@ export class RumorReceiver {
   }
 
   receive(received: Rumor, from: Peer): void {
-    const reason = this.parts.rumors.screen(received, from);
+    const reason = this.endsOwnEpoch(received) ? 'bad-epoch' : this.parts.rumors.screen(received, from);
     if (reason !== undefined) {
       this.node.strategy.delivery.acknowledge(received, from, false);
       if (reason === 'origins-full') this.parts.stalls?.onDropped(received, reason);
@@ -54,6 +54,17 @@ export class RumorReceiver {
     if (this.signedRumors === undefined && hasSignature(received)) this.recordSignature(received, from);
     const unchecked = this.signedRumors === undefined ? received : this.signedRumors.receive(received, from);
     if (unchecked !== undefined && !this.hold(unchecked, from)) this.handle(unchecked, from);
+  }
+
+  /**
+   * Returns whether a rumor claims that this node's current epoch has ended at an ID that the node has not used. If the
+   * node forwarded such a forgery, its peers would skip the messages that it publishes later.
+   */
+  private endsOwnEpoch({ origin, cluster }: Rumor): boolean {
+    if (cluster?.previous === undefined) return false;
+    const { context, rumors } = this.parts;
+    const { epoch, lastId } = cluster.previous;
+    return joinOrigin(nodeNameOf(origin), epoch) === context.origin && lastId >= rumors.nextIdOf(context.origin);
   }
 
   /** Holds the first message of an epoch while the previous epoch is incomplete. Returns whether the rumor is held. */
