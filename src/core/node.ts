@@ -305,6 +305,7 @@ export class Node {
   endIteration(): void {
     this.checkSignatures();
     this.rumorReceiver?.epochOrder?.release();
+    this.catchUp?.history.release();
     this.dissemination?.endIteration?.();
     this.dissemination?.delivery.endIteration();
     this.signer?.flush();

@@ -20,6 +20,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { describeHistory, solicitStatus } from '../delivery/statuses.js';
 import type { Peer } from '../protocol/context.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
@@ -30,6 +31,7 @@ import {
   historyStatus,
   MAX_HISTORY_RANGES,
   type Rumor,
+  type Want,
   want,
 } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
@@ -38,6 +40,7 @@ import type { Origin } from '../rumors/origin.js';
 import type { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+import { JoinOrder } from './join-order.js';
 
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
 interface Wait {
@@ -67,6 +70,10 @@ export class History implements Timer {
   private readonly waits = new Map<string, Wait>();
   /** Index of the first neighbor to ask in the next round, if there are too many to ask at once. */
   private nextPeer = 0;
+  /** Exists only while a cluster node is joining with recent history. */
+  private joinOrder: JoinOrder | undefined;
+  /** The value of `RumorStore.version` at the last call of `release`. */
+  private releasedVersion = -1;
 
   /** @param verifier Undefined if this node does not verify signatures. */
   constructor(
@@ -91,6 +98,32 @@ export class History implements Timer {
     const { now } = this.parts.context;
     wait.fetchingSince = now;
     wait.answers.set(from, { ...this.requestFor(wait), peer: from, at: now, isFetched: false });
+  }
+
+  /** Makes the declined origins in a page of a version vector wait for the earlier epochs of their nodes. */
+  orderEpochs(page: readonly Want[]): void {
+    const declining = page.filter(({ identifier }) => this.isDeclining(identifier));
+    const names = new Set(declining.map(({ identifier }) => nodeNameOf(identifier)));
+    for (const entry of page)
+      if (names.has(nodeNameOf(entry.identifier))) (this.joinOrder ??= new JoinOrder(this.parts.rumors)).add(entry);
+  }
+
+  /** Continues the declined origins whose earlier epochs are now complete. */
+  release(): void {
+    const { context, rumors } = this.parts;
+    if (this.joinOrder === undefined || rumors.version === this.releasedVersion) return;
+    this.releasedVersion = rumors.version;
+    for (const origin of this.joinOrder.listOldest()) {
+      const wait = this.waits.get(origin);
+      if (wait === undefined || reasonOf(wait) !== 'declined' || this.awaitsEarlierEpoch(wait)) continue;
+      // The rumors that followed the earlier replies were dropped, so fetch them again.
+      for (const answer of wait.answers.values()) {
+        if (!answer.isFetched) continue;
+        wait.answers.set(answer.peer, { ...answer, isFetched: false });
+        wait.dueAt = context.now;
+        context.timers.armBy(this, context.now);
+      }
+    }
   }
 
   /** Returns whether the node is about to skip an origin's older history, and must not accept its rumors until then. */
@@ -155,6 +188,7 @@ export class History implements Timer {
 
   private onAnswer(range: HistoryRange, from: Peer, isFetched: boolean): void {
     const { context, peers } = this.parts;
+    this.joinOrder?.onAnswer(range);
     const wait = this.waits.get(range.origin) ?? (this.mayOpen(range, from) ? this.open(range.origin) : undefined);
     if (wait === undefined || this.nextIdOf(wait.origin) !== wait.missingId) return;
     // An unvalidated sender could otherwise hold the node back, by claiming a start just above each missing ID.
@@ -227,6 +261,7 @@ export class History implements Timer {
       wait.dueAt = now + Math.min(ROUND_INTERVAL_MS, this.parts.settings.historyTimeout / MIN_ROUNDS);
     }
     this.ask(due.filter(({ origin }) => this.waits.has(origin)));
+    if (this.waits.size === 0) this.joinOrder = undefined;
     let next = Number.POSITIVE_INFINITY;
     for (const { dueAt } of this.waits.values()) next = Math.min(next, dueAt);
     this.parts.context.timers.arm(this, next);
@@ -243,8 +278,8 @@ export class History implements Timer {
     if (sources.length === 0) this.waits.delete(wait.origin);
     else if (isOffered && now - wait.openedAt < MAX_TIMEOUT_FACTOR * historyTimeout) wait.fetchingSince = undefined;
     else if (wait.fetchingSince !== undefined) {
-      if (sources.every(({ isFetched }) => isFetched) || now - wait.fetchingSince >= historyTimeout)
-        this.finish(wait, sources);
+      const isReady = sources.every(({ isFetched }) => isFetched) && !this.awaitsEarlierEpoch(wait);
+      if (isReady || now - wait.fetchingSince >= historyTimeout) this.finish(wait, sources);
     } else if (sources.length >= peers.count || now - wait.openedAt >= historyTimeout) {
       for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
       wait.fetchingSince = wait.dueAt = now;
@@ -252,8 +287,16 @@ export class History implements Timer {
     }
   }
 
+  private awaitsEarlierEpoch(wait: Wait): boolean {
+    return reasonOf(wait) === 'declined' && this.joinOrder?.mustWait(wait.origin) === true;
+  }
+
   private ask(waits: readonly Wait[]): void {
     if (waits.length === 0) return;
+    // The answers contain the publication times of the epochs that the node wants in full, which have no wait.
+    const undated = (this.joinOrder?.listUndated() ?? [])
+      .filter(({ identifier }) => !this.waits.has(identifier))
+      .map(({ identifier, nextId }) => this.requestFor({ origin: identifier, wantedId: nextId }));
     for (const peer of this.pickNeighbors(waits)) {
       const isFetched = (wait: Wait): boolean =>
         wait.fetchingSince !== undefined && isSource(wait.answers.get(peer), wait);
@@ -264,7 +307,7 @@ export class History implements Timer {
         continue;
       }
       this.send('fetch', fetches.map(this.requestFor), peer);
-      this.send('query', queries.map(this.requestFor), peer);
+      this.send('query', [...queries.map(this.requestFor), ...undated], peer);
     }
   }
 
@@ -280,7 +323,7 @@ export class History implements Timer {
     return picked;
   }
 
-  private readonly requestFor = ({ origin, wantedId }: Wait): HistoryRange => ({
+  private readonly requestFor = ({ origin, wantedId }: Pick<Wait, 'origin' | 'wantedId'>): HistoryRange => ({
     origin,
     firstId: wantedId,
     nextId: wantedId,

@@ -90,6 +90,9 @@ export class Join implements Timer {
     }
     const declined = want.filter((entry) => entry.identifier > this.after && this.decline(entry, from));
     this.history.announce(declined.map(({ identifier }) => identifier));
+    const { cluster, settings } = this.parts;
+    if (cluster !== undefined && settings.joinHistory >= 1)
+      this.history.orderEpochs(want.filter(({ identifier, nextId }) => this.isValidEntry(identifier, nextId)));
     if (upTo === undefined) return this.end();
     this.after = upTo;
     this.deadline = this.parts.context.now + this.parts.settings.historyTimeout;
@@ -101,10 +104,13 @@ export class Join implements Timer {
     const { rumors, settings } = this.parts;
     const wantedId = nextId - Math.floor(settings.joinHistory);
     if (wantedId <= rumors.nextIdOf(identifier)) return false;
-    const isValid = nextId <= LIMITS.maxRumorId + 1 && rumors.isValidOrigin(identifier);
-    const origin = isValid ? rumors.getOrAddOrigin(identifier, from) : undefined;
+    const origin = this.isValidEntry(identifier, nextId) ? rumors.getOrAddOrigin(identifier, from) : undefined;
     if (origin !== undefined) this.history.decline(origin, wantedId, from);
     return origin?.nextId === wantedId;
+  }
+
+  private isValidEntry(origin: string, nextId: number): boolean {
+    return nextId <= LIMITS.maxRumorId + 1 && this.parts.rumors.isValidOrigin(origin);
   }
 
   private request(peer: Peer): void {

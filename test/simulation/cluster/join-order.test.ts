@@ -1,0 +1,43 @@
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import { settings } from '../../../src/core/protocol/settings.js';
+import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
+import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
+
+/** Number of messages in each epoch. The joiner wants the short epochs in full. */
+const EPOCH_LENGTHS = [5, 1, 4, 6, 2, 5, 4, 3];
+const JOIN_HISTORY = 2;
+
+describe('a node that joins a cluster with recent history', () => {
+  test.each([0, 1])('delivers the epochs of a node in order (signatures=%i)', async (signatures) => {
+    const network = EmulatedEngine.open({
+      seed: 1,
+      cluster: 'test',
+      settings: settings({ signatures }),
+      nodes: [{ name: 'alice' }, { name: 'bob' }],
+      links: makeLinks('line', 2, new Random(1)),
+      behavior: { transitTime: () => 5, extraCopies: () => 0, changeOf: () => undefined },
+      storage: RELIABLE_DISK,
+    });
+    const expected: string[] = [];
+    for (const [epoch, length] of EPOCH_LENGTHS.entries()) {
+      const texts = Array.from({ length }, (_, index) => `${epoch}.${index}`);
+      for (const text of texts) network.act(0, (node) => node.publish(text));
+      expected.push(...texts.slice(-JOIN_HISTORY));
+      await network.time.until(() => false, 1_000);
+      await network.crash(0);
+      await network.restart(0, 'lost');
+    }
+
+    const joiner = await network.add({ name: 'carol', settings: { joinHistory: JOIN_HISTORY } });
+    await network.link(joiner, 1);
+    // Stop well before `historyTimeout`, after which the joiner would stop waiting anyway.
+    await network.time.until(() => false, 2_000);
+    const { log } = network.node(joiner);
+    const entries = Array.from({ length: log.end }, (_, position) => log.at(position));
+    await network.close();
+
+    expect(entries.filter(({ kind }) => kind === 'rumor').map(({ text }) => text)).toEqual(expected);
+  });
+});
