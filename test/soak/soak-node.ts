@@ -12,9 +12,12 @@ import { type Connection, connect } from '../../clients/typescript/src/connect.j
 import { GapReason, type NodeMessage } from '../../src/gen/peerster/v1/node.js';
 import type { CheckedMessage, HistoryChecker, WatchEvent, WatchHistory } from '../support/history-checker.js';
 
-/** Runs inside each node. It reports the memory use after a garbage collection, and ends the node with the test. */
+/**
+ * Runs inside each node. It reports the memory use, and ends the node with the test. The second garbage collection waits
+ * until the buffers that the first one found have been freed.
+ */
 const PROBE = `data:text/javascript,
-  process.on('message', () => { gc(); process.send(process.memoryUsage()); });
+  process.on('message', () => { gc(); gc(); process.send(process.memoryUsage()); });
   process.on('disconnect', () => process.exit(1));`;
 
 export interface SoakHistory extends WatchHistory {
