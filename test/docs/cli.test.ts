@@ -17,7 +17,7 @@ test('the help text never shows [object Object], undefined or NaN as a default v
 
 test('the help text lists all choices of an enumerated option', () => {
   expect(LINES.join(' ').replaceAll(/ +/g, ' ')).toContain(
-    '--kind <kind> show only messages of this kind (choices: rumor, simple, private)',
+    '--kind <kind> show only messages of this kind (choices: rumor, simple, private, gap)',
   );
 });
 

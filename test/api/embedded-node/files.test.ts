@@ -107,7 +107,7 @@ describe('EmbeddedNode.files', () => {
     await readDownload(first.files.download(metahash, { as: 'film', from: 'A' }));
     await first.close();
     const second = await start('C', { directories: { data } });
-    expect(second.files.list()).toEqual([]);
+    expect(second.files.list()).toMatchObject([{ name: 'film', metahash, storedChunkCount: 40 }]);
     expect((await readDownload(second.files.download(metahash, { as: 'film', from: 'absent' }))).file).toMatchObject({
       size: 40 * 8_192,
     });

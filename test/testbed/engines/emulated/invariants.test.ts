@@ -13,7 +13,10 @@ class FakeNode {
   readonly neighbors = [];
   private readonly nextIds = new Map<string, number>();
 
-  constructor(readonly name: string) {}
+  constructor(
+    readonly name: string,
+    readonly origin = name,
+  ) {}
 
   accept(origin: string, id: number, text: string): void {
     this.log.append({ kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: undefined, at: 0 });
