@@ -15,6 +15,7 @@ describe('a cluster with tiny logs under churn, lost disks, restored backups, pa
     const totals = COUNTED.map((name) => [all.reduce((sum, counts) => sum + counts[name], 0), name] as const);
     if (all.length > SAMPLE_SIZE)
       console.log(`${all.length} seeds: ${totals.map((each) => each.join(' ')).join(', ')}`);
-    if (all.length >= SAMPLE_SIZE) expect(totals.filter(([total]) => total === 0)).toEqual([]);
+    if (all.length < SAMPLE_SIZE) return;
+    expect(totals.filter(([total]) => total === 0)).toEqual([]);
   });
 });
