@@ -126,7 +126,7 @@ export class SoakNode {
       if (id > (run.last?.id ?? 0)) run.last = message;
       return message;
     } catch (error) {
-      if (this.run === run) checker.failures.add(`${this.name} refused a message: ${error}`);
+      if (this.run === run) checker.failures.add(`${this.name} refused a message: ${String(error)}`);
       return undefined;
     }
   }
