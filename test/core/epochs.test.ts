@@ -87,8 +87,19 @@ describe('the order of epochs', () => {
     expect(node.takeStatuses()[0]?.status.want).toEqual([want(ann(1), 1), want(ann(2), 2)]);
   });
 
-  test('a node does not wait for a previous epoch that has expired', () => {
-    expect(delivered(member().receive(a, message(2, 1, after(1, 5, 1))))).toEqual(['2.1']);
+  test('a node reports a gap for an expired previous epoch without waiting, and never delivers its messages', () => {
+    const node = member().receive(a, message(2, 1, after(1, 2, 1)));
+    expect(delivered(node.receive(b, message(1, 1), message(1, 2)))).toEqual(['gap 1-2', '2.1']);
+  });
+
+  test('a node waits for a partly received previous epoch that expires during the catch-up', () => {
+    const node = member().receive(a, message(1, 1), message(2, 1, after(1, 2, 1)));
+    expect(delivered(node.receive(b, message(1, 2)))).toEqual(['1.1', '1.2', '2.1']);
+  });
+
+  test('a skipped previous epoch ages from its last message instead of from the gap', () => {
+    const node = member().receive(a, message(2, 1, after(1, 2, 1)));
+    expect(node.wait(60_000).node.vector()).toEqual([want(ann(2), 2)]);
   });
 
   test('forged epochs that name each other are discarded', () => {
@@ -142,16 +153,16 @@ describe('forged packets from an unvalidated address', () => {
     expect(dropsOf(node)).toEqual(['unsolicited']);
   });
 
-  test('a node does not forward a forged successor of its own epoch', () => {
+  test('a node does not forward a message that falsely claims that the node has restarted', () => {
     const node = member({ name: 'Ann', epoch: epoch(1) }).publish('own');
     node.clear().receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId)));
     expect([delivered(node), dropsOf(node)]).toEqual([['own'], ['bad-epoch']]);
   });
 
-  test('a relayed successor that describes a running epoch as expired causes no gap', () => {
-    const node = guarded().receive(a, message(1, 1), message(2, 1, after(1, LIMITS.maxRumorId, 1)));
-    answerPolls(node, ann(1), 2, 10);
-    expect(delivered(node.receive(a, message(1, 2)))).toEqual(['1.1', '2.1', '1.2']);
+  test('a node neither accepts nor relays a forged successor that describes an unknown epoch as expired', () => {
+    const node = guarded().receive(outsider, message(2, 1, after(1, LIMITS.maxRumorId, 1)));
+    answerPolls(node, ann(1), 1, 10);
+    expect(delivered(node.receive(a, message(1, 1)))).toEqual(['1.1']);
   });
 
   test('the first message from a validated peer replaces a forged one', () => {

@@ -36,8 +36,8 @@ interface HeldMessage {
 interface EpochOrderHost {
   /** Processes a message again that no longer has to wait. */
   resume(rumor: Rumor, from: Peer): void;
-  /** Skips an origin's missing rumors below `nextId`. Returns false if the origin table has no room for the origin. */
-  skip(origin: string, nextId: number, from: Peer): boolean;
+  /** Skips the missing rumors of a previous epoch. Returns false if the origin table has no room for the epoch. */
+  skip(origin: string, link: PreviousEpoch, from: Peer): boolean;
 }
 
 /** Holds the first message of each epoch until the node has the previous epoch. Created on first use. */
@@ -58,7 +58,9 @@ export class EpochOrder implements Timer {
     const { context, peers, vector } = this.parts;
     const previous = joinOrigin(nodeNameOf(rumor.origin), link.epoch);
     const nextId = this.nextIdOf(previous);
-    if (this.isSettled(previous, link)) return false;
+    if (nextId > link.lastId) return false;
+    if (this.hasExpired(previous, link) && peers.isValidated(from) && this.host.skip(previous, link, from))
+      return false;
     const earlier = this.held.get(rumor.origin);
     if (earlier !== undefined && (peers.isValidated(earlier.from) || !peers.isValidated(from))) return true;
     if (earlier === undefined && this.held.size >= LIMITS.heldEpochs) {
@@ -86,7 +88,7 @@ export class EpochOrder implements Timer {
     while (this.held.size > 0 && this.checkedVersion !== rumors.version) {
       this.checkedVersion = rumors.version;
       for (const { rumor, from, previous, link } of [...this.held.values()]) {
-        if (!this.isSettled(previous, link)) continue;
+        if (this.nextIdOf(previous) <= link.lastId) continue;
         this.held.delete(rumor.origin);
         this.host.resume(rumor, from);
       }
@@ -129,7 +131,7 @@ export class EpochOrder implements Timer {
     this.held.delete(rumor.origin);
     const { context, peers } = this.parts;
     if (!peers.isValidated(from)) context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
-    else if (this.host.skip(previous, link.lastId + 1, from)) this.host.resume(rumor, from);
+    else if (this.host.skip(previous, link, from)) this.host.resume(rumor, from);
   }
 
   /** Asks the neighbors for their next IDs. An answer that is ahead makes the delivery layer request the rumors. */
@@ -143,15 +145,10 @@ export class EpochOrder implements Timer {
     for (const peer of polled) context.outbox.send(poll, peer);
   }
 
-  /** Returns whether there is nothing to wait for, because the previous epoch is complete or has expired. */
-  private isSettled(previous: string, { lastId, publishedAt }: PreviousEpoch): boolean {
+  /** Returns whether waiting is pointless, because this node would refuse the previous epoch's rumors as too old. */
+  private hasExpired(previous: string, { publishedAt }: PreviousEpoch): boolean {
     const { rumors } = this.parts;
-    const isOld = (time: number): boolean => time > 0 && rumors.expiry?.isOld(time) === true;
-    const origin = rumors.find(previous);
-    if (origin === undefined) return rumors.declines(previous, lastId + 1) || isOld(publishedAt);
-    // A message that describes an active epoch as expired is forged. It must not cause a gap even if it comes from a
-    // validated peer, because a peer that does not have the epoch accepts and forwards the message without waiting.
-    return origin.nextId > lastId || (isOld(publishedAt) && !isOld(rumors.publishedAtOf(origin)));
+    return rumors.find(previous) === undefined && publishedAt > 0 && rumors.expiry?.isOld(publishedAt) === true;
   }
 
   private nextIdOf(origin: string): number {

@@ -12,7 +12,7 @@ import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
-import { hasSignature, type Rumor, rumor } from '../protocol/packet.js';
+import { hasSignature, type PreviousEpoch, type Rumor, rumor } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import type { ReceiveResult } from '../rumors/rumor-store.js';
 import { RumorVerifier } from '../rumors/rumor-verifier.js';
@@ -86,11 +86,13 @@ export class RumorReceiver {
   }
 
   /** Skips the unavailable end of a previous epoch. Returns false if the origin table has no room for the epoch. */
-  skip(name: string, nextId: number, from: Peer): boolean {
+  skip(name: string, { lastId, publishedAt }: PreviousEpoch, from: Peer): boolean {
     const origin = this.parts.rumors.getOrAddOrigin(name, from);
     if (origin === undefined) return false;
     this.signer?.chains.detach(name);
-    this.node.skipOrigin(origin, nextId, 'unavailable', from);
+    // Without the time, the epoch would start to age again, and this node would offer it to joiners as recent.
+    if (publishedAt > 0) this.parts.rumors.expiry?.record(origin, publishedAt);
+    this.node.skipOrigin(origin, lastId + 1, 'unavailable', from);
     return true;
   }
 
