@@ -25,6 +25,7 @@ import {
   unbundle,
   type WirePacket,
 } from './codec.js';
+import { type EncryptionOptions, validateClusterKeys } from './encryption/cipher-suite.js';
 import { counterLabelOf, type PacketCounters } from './packet-counters.js';
 import { PathLayer } from './path-layer.js';
 
@@ -61,6 +62,11 @@ export class Endpoint implements Outbox {
       this.sendQueue.transmit(packet, encode(packet, 'course'), to),
     );
     return this.pathLayer;
+  }
+
+  /** Replaces the cluster keys. Call this method within `execute`. Throws INVALID_SETTING for invalid keys. */
+  setKeys(keys: readonly Uint8Array[]): void {
+    validateClusterKeys(keys);
   }
 
   /** Advances the node to `now`, runs `command` and returns its result. */
@@ -141,6 +147,8 @@ interface EndpointHost extends DatagramSender, Pick<Outbox, 'onLimit'> {
 interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
   readonly host: EndpointHost;
   readonly counters: PacketCounters;
+  /** Encrypts and authenticates all datagrams. Requires `cluster`. */
+  readonly encryption?: EncryptionOptions | undefined;
   /** Returns whether events of this kind have a listener. */
   readonly wants: (kind: EventKind) => boolean;
   readonly emit: (event: NodeEvent) => void;

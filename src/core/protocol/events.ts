@@ -35,6 +35,11 @@ export const DROP_REASONS = [
   'wrong-cluster',
   'bad-fragment',
   'bad-epoch',
+  'wrong-key',
+  'unencrypted',
+  'no-key',
+  'no-session',
+  'replayed',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 

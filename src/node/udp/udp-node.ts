@@ -24,8 +24,10 @@ import { escapeName } from '../../core/protocol/names.js';
 import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
+import { validateClusterKeys } from '../../wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
+import { NODE_CIPHER_SUITE } from '../cipher-suite.js';
 import type { DiskWithSyncHook, FileControl, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
 import type { LimitMonitor } from '../limit-monitor.js';
@@ -155,6 +157,17 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
   override async removePeer(address: string): Promise<boolean> {
     return this.configuredPeers.remove(parseAddress(address, 'peer'));
+  }
+
+  /**
+   * Replaces the cluster keys without interrupting traffic. The node encrypts with the first key and accepts all of
+   * them.
+   *
+   * @throws INVALID_SETTING if the keys are invalid or the node was started without a key.
+   */
+  setClusterKeys(keys: readonly Uint8Array[]): void {
+    validateClusterKeys(keys);
+    this.runOrDefer(() => this.endpoint.setKeys(keys));
   }
 
   wallTime(at: number): number {
@@ -304,6 +317,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     return new Endpoint({
       name: info.name,
       cluster: this.parts.cluster,
+      encryption: this.parts.clusterKeys && { keys: this.parts.clusterKeys, crypto: NODE_CIPHER_SUITE },
       settings,
       simple: strategy.isSimple === true,
       memory,
@@ -350,6 +364,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 interface UdpNodeParts {
   readonly info: NodeInfo;
   readonly cluster: string | undefined;
+  /** The cluster keys, or undefined if the node does not encrypt. Requires `cluster`. */
+  readonly clusterKeys?: readonly Uint8Array[] | undefined;
   readonly settings: Settings;
   readonly strategy: DisseminationFactory;
   readonly seed: number;

@@ -35,6 +35,8 @@ interface AuditOptions {
 export interface EngineOptions {
   /** Name of the cluster that all nodes belong to. If unset, the nodes are compatible with the EPFL course. */
   readonly cluster?: string | undefined;
+  /** Whether the nodes share a cluster key and encrypt all datagrams. Requires `cluster`. */
+  readonly encrypted?: boolean | undefined;
   /** Seed for all random choices. */
   readonly seed: number;
   /** Default settings, which individual nodes can override. */
