@@ -24,6 +24,7 @@ import { Reconciliation } from './dissemination/reconciliation.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
 import type { FileSharing } from './files/files.js';
+import { Membership, type MembershipOptions } from './membership/membership.js';
 import { DurabilityGate } from './node/durability-gate.js';
 import { History } from './node/history.js';
 import { Join } from './node/join.js';
@@ -114,6 +115,8 @@ export class Node {
   private readonly strategyFactory: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
   private readonly signer: RumorSigner | undefined;
+  /** The node's view of its cluster, or undefined if membership is disabled. Other nodes do not have the field. */
+  declare readonly membership: Membership | undefined;
 
   constructor(options: NodeOptions) {
     const { settings, simple } = options;
@@ -140,6 +143,7 @@ export class Node {
     if (!simple) this.startAntiEntropy();
     if (!simple && this.strategyFactory.isEager) this.dissemination = this.strategyFactory.create(this.parts);
     if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
+    if (options.membership !== undefined) this.membership = this.createMembership(options.membership);
   }
 
   get name(): string {
@@ -540,6 +544,14 @@ export class Node {
     return this.vectorReconciliation;
   }
 
+  private createMembership(options: MembershipOptions): Membership {
+    const { connections, cluster } = this.parts;
+    if (cluster === undefined) throw invalidSetting('membership requires a cluster name');
+    if (connections === undefined)
+      throw new PeersterError('UNSUPPORTED', 'cannot enable membership: this node cannot contact new peers');
+    return new Membership(this.parts, connections, options);
+  }
+
   private createSigner({ name, signing, storage }: NodeOptions): RumorSigner {
     if (signing === undefined)
       throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
@@ -751,6 +763,8 @@ export interface NodeOptions {
   /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
   readonly capabilitiesOf?: NodeComponents['capabilitiesOf'];
   readonly connections?: Connections | undefined;
+  /** Enables membership and failure detection. Requires `cluster` and `connections`. */
+  readonly membership?: MembershipOptions | undefined;
   /** Returns the signing options for the named node. Called once if the `signatures` setting is enabled. */
   readonly signing?: ((name: string) => SigningOptions) | undefined;
   /** The persistent log and the state restored from it. If unset, the node stores its messages only in memory. */
@@ -758,7 +772,7 @@ export interface NodeOptions {
 }
 
 /** The identity and the wall clock of one run of a cluster node. */
-interface Membership {
+interface ClusterIdentity {
   readonly cluster: string;
   readonly origin: string;
   readonly toWall: (at: number) => number;
@@ -768,7 +782,7 @@ interface Membership {
   previousOrigin: string | undefined;
 }
 
-function membershipOf({
+function clusterIdentityOf({
   cluster,
   name,
   epoch,
@@ -776,7 +790,7 @@ function membershipOf({
   now,
   storage,
   toWall = toVirtualWall,
-}: NodeOptions): Membership | undefined {
+}: NodeOptions): ClusterIdentity | undefined {
   if (cluster === undefined) return undefined;
   validateClusterNodeName(name);
   return {
@@ -800,7 +814,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   readonly random: Random;
   readonly settings: Settings;
   /** The state that exists only in a cluster. One field keeps the nodes of large emulated networks small. */
-  private readonly membership: Membership | undefined;
+  private readonly identity: ClusterIdentity | undefined;
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
@@ -819,7 +833,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.name = options.name;
     this.now = options.now;
     this.random = options.random;
-    this.membership = membershipOf(options);
+    this.identity = clusterIdentityOf(options);
     const { storage } = options;
     this.host = options.outbox;
     this.gate = storage && new DurabilityGate(this.origin, options.outbox, storage.log);
@@ -842,7 +856,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
       memoryLimits(options.memory, options.settings),
       takesAnyOrder,
       listener,
-      this.membership && new EpochIndex(this),
+      this.identity && new EpochIndex(this),
     );
     const { originExpiry } = options.settings;
     if (options.cluster !== undefined && originExpiry > 0) this.rumors.startExpiry(this, originExpiry);
@@ -855,26 +869,26 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   get cluster(): string | undefined {
-    return this.membership?.cluster;
+    return this.identity?.cluster;
   }
 
   get origin(): string {
-    return this.membership?.origin ?? this.name;
+    return this.identity?.origin ?? this.name;
   }
 
   get wallTime(): number {
-    return Math.floor(this.membership?.toWall(this.now) ?? 0);
+    return Math.floor(this.identity?.toWall(this.now) ?? 0);
   }
 
   get wallStartTime(): number {
-    return this.membership?.startTime ?? 0;
+    return this.identity?.startTime ?? 0;
   }
 
   /** Returns the cluster fields of this node's next rumor, or undefined outside a cluster. */
   clusterFieldsFor(text: string, request: PublishedRequest | undefined): ClusterFields | undefined {
-    const { membership } = this;
-    if (membership === undefined) return undefined;
-    const previous = text === '' ? undefined : this.takePreviousEpoch(membership);
+    const { identity } = this;
+    if (identity === undefined) return undefined;
+    const previous = text === '' ? undefined : this.takePreviousEpoch(identity);
     return {
       publishedAt: this.wallTime,
       requestId: request?.requestId ?? '',
@@ -884,9 +898,9 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   /** Describes the epoch of the node's last message before the restart. Only the first call can return an epoch. */
-  private takePreviousEpoch(membership: Membership): PreviousEpoch | undefined {
-    const origin = membership.previousOrigin === undefined ? undefined : this.rumors.find(membership.previousOrigin);
-    membership.previousOrigin = undefined;
+  private takePreviousEpoch(identity: ClusterIdentity): PreviousEpoch | undefined {
+    const origin = identity.previousOrigin === undefined ? undefined : this.rumors.find(identity.previousOrigin);
+    identity.previousOrigin = undefined;
     if (origin === undefined || origin.name === this.origin) return undefined;
     const lastId = Math.max(origin.nextMessageId, origin.firstRecentId) - 1;
     const publishedAt = this.rumors.publishedAtOf(origin);

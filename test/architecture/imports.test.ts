@@ -42,7 +42,7 @@ const CORE_LAYERS: Layers = [
   ['hashing/'],
   ['rumors/'],
   ['peers/'],
-  ['delivery/'],
+  ['delivery/', 'membership/'],
   ['dissemination/', 'unicast/', 'files/', 'search/'],
   ['node/'],
   ['node.ts'],

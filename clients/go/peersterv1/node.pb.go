@@ -452,6 +452,11 @@ const (
 	EventKind_EVENT_KIND_ROUTE_REPAIR EventKind = 23
 	// The node skipped rumors of `origin`. `gap` contains the IDs and the reason.
 	EventKind_EVENT_KIND_GAP EventKind = 24
+	// A member of the cluster changed.
+	EventKind_EVENT_KIND_MEMBER EventKind = 25
+	// The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
+	// of the node that refused it.
+	EventKind_EVENT_KIND_JOIN_REFUSED EventKind = 26
 )
 
 // Enum value maps for EventKind.
@@ -482,6 +487,8 @@ var (
 		22: "EVENT_KIND_FORKED",
 		23: "EVENT_KIND_ROUTE_REPAIR",
 		24: "EVENT_KIND_GAP",
+		25: "EVENT_KIND_MEMBER",
+		26: "EVENT_KIND_JOIN_REFUSED",
 	}
 	EventKind_value = map[string]int32{
 		"EVENT_KIND_UNSPECIFIED":     0,
@@ -509,6 +516,8 @@ var (
 		"EVENT_KIND_FORKED":          22,
 		"EVENT_KIND_ROUTE_REPAIR":    23,
 		"EVENT_KIND_GAP":             24,
+		"EVENT_KIND_MEMBER":          25,
+		"EVENT_KIND_JOIN_REFUSED":    26,
 	}
 )
 
@@ -5499,7 +5508,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
 	"\x1bSEARCH_END_REASON_EXHAUSTED\x10\x02\x12\x1e\n" +
-	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\x92\x05\n" +
+	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xc6\x05\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11EVENT_KIND_CLIENT\x10\x01\x12\x15\n" +
@@ -5526,7 +5535,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
 	"\x11EVENT_KIND_FORKED\x10\x16\x12\x1b\n" +
 	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
-	"\x0eEVENT_KIND_GAP\x10\x182\x99\x0e\n" +
+	"\x0eEVENT_KIND_GAP\x10\x18\x12\x15\n" +
+	"\x11EVENT_KIND_MEMBER\x10\x19\x12\x1b\n" +
+	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\x99\x0e\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +

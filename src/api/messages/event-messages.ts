@@ -74,6 +74,8 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
   'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
   gap: (event) => ({ ...splitOrigin(event.origin), gap: toGap(event) }),
+  member: ({ member, reason }) => ({ origin: member.name, epoch: member.epoch, text: member.address, reason }),
+  'join-refused': ({ reason, address }) => ({ reason, text: address }),
   dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, sizeBytes: bytes }),
 };
 

@@ -2,6 +2,7 @@
 // event, so renaming an event or a field changes the digests.
 
 import { type ClusterHeader } from './cluster.js';
+import type { JoinRefusalReason, Member, MemberChangeReason } from './member.js';
 import type { PrivateMessage, Rumor, SimpleMessage, Status } from './packet.js';
 import type { Peer } from './peer.js';
 
@@ -154,6 +155,13 @@ export type NodeEvent =
       readonly lastId: number;
       readonly reason: GapReason;
     }
+  /** A member changed. `member` is its new state. A mere change of neighbors causes no event. */
+  | { readonly kind: 'member'; readonly member: Member; readonly reason: MemberChangeReason }
+  /**
+   * This node cannot be a member. `address` belongs to the node that refused it or, if two members with one name have
+   * met, to the member that keeps the name.
+   */
+  | { readonly kind: 'join-refused'; readonly reason: JoinRefusalReason; readonly address: string }
   /** A datagram or packet was dropped. `rumor` is set if a rumor failed signature verification. */
   | {
       readonly kind: 'dropped';
@@ -192,4 +200,6 @@ export const EVENT_KINDS: readonly EventKind[] = [
   'dropped',
   'route-repair',
   'gap',
+  'member',
+  'join-refused',
 ];

@@ -77,6 +77,15 @@ export const LIMITS = {
    * their turn. Peers that are neither configured nor cluster members may use half of this limit.
    */
   historyWaits: 1_024,
+  /**
+   * Maximum number of member records that a node stores, including those of failed and departed members. The record
+   * that has been unreachable the longest is evicted first.
+   */
+  memberRecords: 4_096,
+  /** Maximum number of links that a member lists in its record. Further links are not monitored by other members. */
+  memberLinks: 1_024,
+  /** Maximum size of a member's tags, in UTF-8 bytes. Each tag counts as its key, its value and two more bytes. */
+  tagBytes: 512,
   /** Maximum number of configured peers. */
   configuredPeers: 65_536,
   /**

@@ -314,6 +314,62 @@ export const SETTING_DEFINITIONS = {
     min: 0,
     max: 315_360_000_000,
   },
+  keepaliveInterval: {
+    unit: 'ms',
+    description:
+      'Interval between the keepalives that a member sends to each neighbor. ' +
+      'Lower values allow a lower linkTimeout, but an idle cluster carries more traffic.',
+    default: 1_000,
+    min: 10,
+    max: 3_600_000,
+  },
+  linkTimeout: {
+    unit: 'ms',
+    description:
+      'Time without a response after which a member drops its link to a neighbor. ' +
+      'A failure is detected after about linkTimeout plus failureDelay. ' +
+      'Lower values detect failures sooner, but drop working links under packet loss. ' +
+      'Keep it well above keepaliveInterval plus the round-trip time.',
+    default: 2_500,
+    min: 20,
+    max: 3_600_000,
+  },
+  failureDelay: {
+    unit: 'ms',
+    description:
+      'Time for which no path of links must lead to a member before the member is reported as failed. ' +
+      'Lower values detect failures sooner, but report members that are only replacing their neighbors.',
+    default: 1_000,
+    min: 0,
+    max: 3_600_000,
+  },
+  minNeighbors: {
+    unit: 'members',
+    description:
+      'Number of neighbors below which a member looks for more. ' +
+      'With a higher value, a member is less likely to lose all of its neighbors at once, but sends more keepalives.',
+    default: 4,
+    min: 1,
+    max: 64,
+  },
+  maxNeighbors: {
+    unit: 'members',
+    description:
+      'Number of neighbors at which a member redirects joiners to other members. ' +
+      'Higher values shorten the paths between members, but add keepalives and duplicate member records.',
+    default: 7,
+    min: 2,
+    max: 128,
+  },
+  memberExpiry: {
+    unit: 'ms',
+    description:
+      'Time after which a failed or departed member is removed from the member list. ' +
+      'Higher values keep departed members visible for longer. A partition heals even if it lasts longer than this.',
+    default: 3_600_000,
+    min: 1_000,
+    max: 31_536_000_000,
+  },
   returnRouteTimeout: {
     unit: 'ms',
     description:

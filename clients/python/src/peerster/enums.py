@@ -201,6 +201,10 @@ class EventKind(_StrEnum):
     """The node started or ended the discovery of a route, or gave up on a private message."""
     GAP = "gap"
     """The node skipped rumors of an origin."""
+    MEMBER = "member"
+    """A member of the cluster changed."""
+    JOIN_REFUSED = "join_refused"
+    """The node could not join its cluster."""
 
 
 class NetworkEventKind(_StrEnum):

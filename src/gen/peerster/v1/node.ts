@@ -406,6 +406,13 @@ export enum EventKind {
   EVENT_KIND_ROUTE_REPAIR = 23,
   /** EVENT_KIND_GAP - The node skipped rumors of `origin`. `gap` contains the IDs and the reason. */
   EVENT_KIND_GAP = 24,
+  /** EVENT_KIND_MEMBER - A member of the cluster changed. */
+  EVENT_KIND_MEMBER = 25,
+  /**
+   * EVENT_KIND_JOIN_REFUSED - The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
+   * of the node that refused it.
+   */
+  EVENT_KIND_JOIN_REFUSED = 26,
   UNRECOGNIZED = -1,
 }
 
@@ -486,6 +493,12 @@ export function eventKindFromJSON(object: any): EventKind {
     case 24:
     case "EVENT_KIND_GAP":
       return EventKind.EVENT_KIND_GAP;
+    case 25:
+    case "EVENT_KIND_MEMBER":
+      return EventKind.EVENT_KIND_MEMBER;
+    case 26:
+    case "EVENT_KIND_JOIN_REFUSED":
+      return EventKind.EVENT_KIND_JOIN_REFUSED;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -545,6 +558,10 @@ export function eventKindToJSON(object: EventKind): string {
       return "EVENT_KIND_ROUTE_REPAIR";
     case EventKind.EVENT_KIND_GAP:
       return "EVENT_KIND_GAP";
+    case EventKind.EVENT_KIND_MEMBER:
+      return "EVENT_KIND_MEMBER";
+    case EventKind.EVENT_KIND_JOIN_REFUSED:
+      return "EVENT_KIND_JOIN_REFUSED";
     case EventKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";

@@ -18,6 +18,7 @@ import {
   type NodeEvent,
   type RouteRepairStep,
 } from '../../../core/protocol/events.js';
+import type { JoinRefusalReason, MemberChangeReason } from '../../../core/protocol/member.js';
 import { privateMessage, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
@@ -248,6 +249,14 @@ const EVENT_CONVERTERS: {
     lastId: gap?.lastId ?? 0,
     reason: gap?.reason === GapReason.GAP_REASON_DECLINED ? 'declined' : 'unavailable',
   }),
+  member: ({ origin: name, epoch = '', text: address, reason: change }) => {
+    const reason = change as MemberChangeReason;
+    const hasLeft = reason === 'left' || reason === 'name-conflict';
+    const state = hasLeft ? 'left' : reason === 'unreachable' || reason === 'forgotten' ? 'failed' : 'alive';
+    const member = { name, epoch, address, state, reason, tags: {}, neighbors: [], changedAt: 0 } as const;
+    return { kind: 'member', member, reason };
+  },
+  'join-refused': ({ reason, text }) => ({ kind: 'join-refused', reason: reason as JoinRefusalReason, address: text }),
   forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
   dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
 };

@@ -285,6 +285,12 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """
     EVENT_KIND_GAP: _EventKind.ValueType  # 24
     """The node skipped rumors of `origin`. `gap` contains the IDs and the reason."""
+    EVENT_KIND_MEMBER: _EventKind.ValueType  # 25
+    """A member of the cluster changed."""
+    EVENT_KIND_JOIN_REFUSED: _EventKind.ValueType  # 26
+    """The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
+    of the node that refused it.
+    """
 
 class EventKind(_EventKind, metaclass=_EventKindEnumTypeWrapper):
     """The type of a protocol event in a node's trace."""
@@ -344,6 +350,12 @@ the node gives up on a private message.
 """
 EVENT_KIND_GAP: EventKind.ValueType  # 24
 """The node skipped rumors of `origin`. `gap` contains the IDs and the reason."""
+EVENT_KIND_MEMBER: EventKind.ValueType  # 25
+"""A member of the cluster changed."""
+EVENT_KIND_JOIN_REFUSED: EventKind.ValueType  # 26
+"""The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
+of the node that refused it.
+"""
 global___EventKind = EventKind
 
 @typing.final

@@ -1,0 +1,94 @@
+// Cluster membership, as the node and its host use it. The overlay maintains this node's links, and the member table
+// derives the state of every member from the links of all members. link-state.ts defines the boundary between them.
+
+import { type Member, type MemberState, type Tags, validateTags } from '../protocol/member.js';
+import type { Connections, Peer } from '../protocol/peer.js';
+import type { MembershipContext } from './link-state.js';
+import { MemberTable } from './member-table.js';
+import { Overlay } from './overlay.js';
+
+/** The initial membership configuration of a node. */
+export interface MembershipOptions {
+  /** Addresses through which the node joins, in the format of `Connections`. */
+  readonly seeds: readonly string[];
+  readonly tags: Tags;
+  /** Whether this node is one of the seeds. A seed is ready without reaching another seed. */
+  readonly isSeed: boolean;
+}
+
+/** One node's view of its cluster. Call the methods that change state as a step of the node, after `advanceTo`. */
+export class Membership {
+  private readonly table: MemberTable;
+  private readonly overlay: Overlay;
+
+  /** @throws PeersterError with code INVALID_REQUEST if the tags are invalid. */
+  constructor(context: MembershipContext, connections: Connections, options: MembershipOptions) {
+    this.table = new MemberTable(context, connections, validateTags(options.tags));
+    this.overlay = new Overlay(this.table);
+    this.table.listener = this.overlay;
+    this.overlay.setSeeds(options.seeds, options.isSeed);
+  }
+
+  /** Returns one entry per name, including this node, in ascending order of name. */
+  list(): readonly Member[] {
+    return this.table.list();
+  }
+
+  find(name: string): Member | undefined {
+    return this.table.find(name);
+  }
+
+  /** Returns the number of members in a state, including this node. */
+  count(state: MemberState): number {
+    return this.table.count(state);
+  }
+
+  /** Returns the neighbor on a shortest path to a member, or undefined if no path leads to the member. */
+  nextHopTo(name: string): Peer | undefined {
+    return this.table.nextHopTo(name);
+  }
+
+  /** This node's tags. */
+  get tags(): Tags {
+    return this.table.self.tags;
+  }
+
+  /**
+   * Replaces this node's tags.
+   *
+   * @throws PeersterError with code INVALID_REQUEST if a tag is malformed or the tags exceed `LIMITS.tagBytes`.
+   */
+  setTags(tags: Tags): void {
+    this.table.update({ tags: validateTags(tags) });
+  }
+
+  /** Replaces the seeds, for example because their host names resolve to new addresses. */
+  setSeeds(addresses: readonly string[], isSeed: boolean): void {
+    this.overlay.setSeeds(addresses, isSeed);
+  }
+
+  /** Contacts the nodes at these addresses now. `hasReached` reports the outcome. */
+  join(addresses: readonly string[]): void {
+    this.overlay.join(addresses);
+  }
+
+  /** Returns whether the member at a seed address, or at an address passed to `join`, has accepted this node. */
+  hasReached(address: string): boolean {
+    return this.overlay.hasReached(address);
+  }
+
+  /** Whether the node has reached a seed, is a seed itself, or has no seeds. */
+  get hasJoined(): boolean {
+    return this.overlay.hasJoined;
+  }
+
+  /** Announces that this node is leaving. The host should keep the node running until `hasLeft` is true. */
+  leave(): void {
+    this.table.leave();
+  }
+
+  /** Whether the neighbors have acknowledged this node's departure, or have had enough time to do so. */
+  get hasLeft(): boolean {
+    return this.table.hasLeft;
+  }
+}
