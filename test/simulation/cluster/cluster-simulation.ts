@@ -274,9 +274,7 @@ class ClusterSimulation {
     if (log.next > events.length) checker.failures.add(`${name} restored entries that it never had`);
     events.splice(log.next);
     const predecessor = events.findLast((event) => this.details.get(event)?.isOwn);
-    // A receiver does not wait for an epoch that has expired.
-    if (predecessor !== undefined && !this.hasExpiry)
-      checker.onEpochStarted(toEpochName(origin), predecessor as CheckedMessage);
+    if (predecessor !== undefined) checker.onEpochStarted(toEpochName(origin), predecessor as CheckedMessage);
     const append = log.append.bind(log);
     log.append = (entry, raw) => {
       const event = this.toEvent(index, entry);
