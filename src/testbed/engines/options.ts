@@ -3,13 +3,15 @@
 
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { validateClusterMember } from '../../core/protocol/cluster.js';
-import { PeersterError } from '../../core/protocol/errors.js';
+import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
+import { type Tags, validateTags } from '../../core/protocol/member.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
+import type { NetworkMembership } from '../scenario/membership.js';
 import { type ExternalProgram, type ProgramAssignment, programForNode } from '../scenario/programs/external-program.js';
 import { externalProgramInClusterError } from '../scenario/programs/program-check.js';
 import type { NamedStrategy, ScenarioNode } from '../scenario/scenario-node.js';
@@ -37,6 +39,8 @@ export interface EngineOptions {
   readonly cluster?: string | undefined;
   /** Whether the nodes share a cluster key and encrypt all datagrams. Requires `cluster`. */
   readonly encrypted?: boolean | undefined;
+  /** Enables membership, which requires `cluster`. With seeds, `links` must be a graph without links. */
+  readonly membership?: NetworkMembership | undefined;
   /** Seed for all random choices. */
   readonly seed: number;
   /** Default settings, which individual nodes can override. */
@@ -148,13 +152,40 @@ export function deriveNodeRandom(seeds: Random, name: string, instance: number):
  */
 export function checkClusterNode(
   scenarioNode: ScenarioNode,
-  network: Pick<EngineOptions, 'cluster' | 'programs' | 'settings' | 'strategy' | 'strategies'>,
+  network: Pick<EngineOptions, 'cluster' | 'membership' | 'programs' | 'settings' | 'strategy' | 'strategies'>,
 ): void {
   const { cluster, programs } = network;
+  resolveNodeMembership(scenarioNode, network);
   if (cluster === undefined) return;
   if (programForNode(scenarioNode, programs) !== undefined) throw externalProgramInClusterError(cluster);
   const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
   validateClusterMember(cluster, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);
+}
+
+/** The membership options of one node. `seeds` has the names of the seeds other than the node itself. */
+export interface NodeMembership {
+  readonly seeds: readonly string[];
+  readonly tags: Tags;
+  readonly isSeed: boolean;
+}
+
+/**
+ * Returns a node's membership options, or undefined if the network has no membership. Throws INVALID_REQUEST or
+ * INVALID_SETTING if the node's tags are invalid or would have no effect.
+ */
+export function resolveNodeMembership(
+  { name, tags }: ScenarioNode,
+  { membership }: Pick<EngineOptions, 'membership'>,
+): NodeMembership | undefined {
+  if (membership === undefined) {
+    if (tags === undefined) return undefined;
+    throw invalidSetting(`${name} has tags, which require membership; create the network with "join" or "membership"`);
+  }
+  return {
+    seeds: membership.seeds.filter((seed) => seed !== name),
+    tags: validateTags({ ...membership.tags, ...tags }),
+    isSeed: membership.seeds.includes(name),
+  };
 }
 
 /** The effective configuration of one instance of a node. */

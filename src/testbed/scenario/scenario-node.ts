@@ -1,4 +1,5 @@
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
+import type { Tags } from '../../core/protocol/member.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { ExternalProgram } from './programs/external-program.js';
 
@@ -34,6 +35,8 @@ export interface ScenarioNode {
   readonly settings?: Partial<Settings> | undefined;
   /** Dissemination strategy that overrides the network-wide strategy, in the same format as `Scenario.strategy`. */
   readonly strategy?: string | undefined;
+  /** Tags that add to the network-wide tags or replace their values. Requires membership. */
+  readonly tags?: Tags | undefined;
   /** External program to run instead of the built-in Peerster node. */
   readonly program?: ExternalProgram;
 }

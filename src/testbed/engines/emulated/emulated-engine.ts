@@ -11,9 +11,11 @@ import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
+import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
 import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
+import { ChosenLinks } from '../chosen-links.js';
 import { createConnections } from '../connections.js';
 import {
   cannotKeepStateError,
@@ -31,7 +33,7 @@ import type {
   ObservedNodeInfo,
   PacketObserver,
 } from '../network-observer.js';
-import { checkClusterNode, deriveNodeRandom, resolveNodeStrategy } from '../options.js';
+import { checkClusterNode, deriveNodeRandom, resolveNodeMembership, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
 import { MemoryDisk } from './memory-disk.js';
@@ -65,6 +67,10 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private readonly seeds: Random;
   private readonly signatures: EmulatedSignatures;
   private readonly stdioNodes: StdioNodeLifecycle | undefined;
+  /** Maintains the links if the cluster is self-organizing. */
+  private readonly chosenLinks = isSelfOrganizing(this.options)
+    ? new ChosenLinks((a, b, isUp) => (isUp ? this.addLink(a, b) : this.removeLink(a, b, false)))
+    : undefined;
 
   static open(options: EmulatedOptions): EmulatedEngine {
     return runToCompletion(EmulatedEngine.openIncrementally(options));
@@ -118,9 +124,29 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async remove(index: number): Promise<void> {
+    const { state, core } = this.nodes.at(index);
     this.halt(index, ['up', 'paused', 'down'], 'removed');
-    for (const other of [...this.links.of(index)]) this.disconnect(index, other);
+    const isGraceful = state === 'up' && this.options.membership !== undefined;
+    if (!isGraceful) this.disconnectAll(index);
     this.reportChange(index, 'removed');
+    if (!isGraceful) return;
+    this.leaving.add(index);
+    this.runStep(index, () => core.membership?.leave());
+  }
+
+  private disconnectAll(index: number): void {
+    for (const other of [...this.links.of(index)]) this.disconnect(index, other);
+  }
+
+  protected onMemberStep(index: number): void {
+    const { state, core } = this.nodes.at(index);
+    if (state === 'up')
+      this.chosenLinks?.update(
+        index,
+        Array.from(core.neighbors, ({ port }) => port),
+      );
+    else if (core.membership?.hasLeft === true && this.leaving.delete(index))
+      this.defer(() => this.disconnectAll(index));
   }
 
   async crash(index: number): Promise<void> {
@@ -184,6 +210,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.note(`down ${index}`);
     node.control?.markClosed();
     this.stdioNodes?.onDown(index);
+    this.chosenLinks?.update(index, []);
   }
 
   private reportChange(index: number, change: NodeStateChange): void {
@@ -201,12 +228,14 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name, settings) : undefined;
     const isMonitored =
       this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS;
+    const membership = resolveNodeMembership(scenarioNode, this.options);
     const options: NodeOptions = {
       name,
       settings,
       strategy,
       storage,
       cluster: this.options.cluster,
+      membership,
       detectsStalls: isMonitored,
       simple: strategy.isSimple === true,
       address: `virtual:${index}`,
@@ -218,7 +247,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       fileHost: this.openFileDisk,
       signing: instance === 0 && storage !== undefined ? this.signatures.openNew : this.signatures.open,
       capabilitiesOf: strategy.isEager === true ? this.capabilitiesOf : undefined,
-      connections: strategy.isEager === true ? this.connectionsOf(index) : undefined,
+      connections: strategy.isEager === true || membership !== undefined ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
     if (isMonitored) node.counters ??= new PacketCounters();
@@ -284,6 +313,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   private checkLink(a: number, b: number, isLinked: boolean): void {
+    checkLinksCanChange(this.options);
     for (const node of [a, b]) this.nodes.check(node, ['up', 'paused', 'down']);
     if (a === b && !isLinked) throw selfLinkError(this.names[a] as string);
     if (a !== b && this.areLinked(a, b) === isLinked) return;
@@ -351,11 +381,17 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
    */
   protected onPeerDiscovered(index: number, peer: Peer): void {
     const other = this.nodeOf(peer);
-    if (other !== undefined && !this.areLinked(index, other)) this.addLink(index, other);
+    if (other !== undefined && this.chosenLinks === undefined && !this.areLinked(index, other))
+      this.addLink(index, other);
   }
 
-  /** Returns `Connections` that create a link for each neighbor that the node's strategy chooses. */
+  /**
+   * Returns `Connections` that create a link for each neighbor that the node's strategy chooses. With membership, a node
+   * may address any node, but an attempt alone creates no link, and a link that was cut stays cut.
+   */
   private connectionsOf(index: number): Connections {
+    if (this.options.membership !== undefined)
+      return createConnections(this, index, { link: (other) => this.peer(other) });
     return createConnections(this, index, {
       link: (other) => {
         if (this.state(other) === 'removed') return undefined;
@@ -409,7 +445,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     try {
       return this.runStep(index, command);
     } finally {
-      if (core.neighbors.length !== length) this.syncLinksWithPeers(index);
+      if (core.neighbors.length !== length && this.chosenLinks === undefined) this.syncLinksWithPeers(index);
       this.time.scheduleSlice();
     }
   }

@@ -12,7 +12,7 @@
 // Invariants:
 //
 // - If a node is up, a wake-up is queued at or before its next deadline.
-// - A node that is not up runs no steps. Its inputs are deferred or dropped.
+// - A node that is not up runs no steps, except to finish a graceful leave. Its inputs are deferred or dropped.
 
 import type { Node } from '../../../core/node.js';
 import { clusterHeaderBytes } from '../../../core/protocol/cluster.js';
@@ -90,6 +90,8 @@ export abstract class Simulator implements Outbox {
   protected readonly nodes: EmulatedNodeTable;
   protected readonly links: LinkTable;
   protected readonly invariants: InvariantChecker | undefined;
+  /** Removed nodes that keep running until their neighbors have acknowledged their departure. */
+  protected readonly leaving = new Set<number>();
   private readonly queue = new TimeQueue<SimulatedEvent>();
   /** Index of the node that is executing the current step. */
   protected current = 0;
@@ -121,6 +123,9 @@ export abstract class Simulator implements Outbox {
 
   /** Called when a node discovers a peer from an incoming datagram. */
   protected abstract onPeerDiscovered(node: number, peer: Peer): void;
+
+  /** Called after each step of a node in a network with membership. */
+  protected abstract onMemberStep(node: number): void;
 
   get names(): readonly string[] {
     return this.nodes.names;
@@ -194,7 +199,7 @@ export abstract class Simulator implements Outbox {
     const node = this.nodes.at(to);
     if (node.state === 'paused' && (node.deferred ??= new DeferredInputs()).datagrams.length < MAX_BUFFERED_DATAGRAMS)
       node.deferred.datagrams.push(arrival);
-    if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
+    if (node.state === 'up' || this.leaving.has(to)) this.deliver(to, from, datagram, bytes, sent);
   }
 
   /** Delivers a datagram to a node immediately. `sent` is the datagram before any corruption. */
@@ -249,7 +254,7 @@ export abstract class Simulator implements Outbox {
     const node = this.nodes.at(index);
     if (node.wakeTime !== this.now) return;
     node.wakeTime = NO_WAKE_TIME;
-    if (node.state !== 'up') return;
+    if (node.state !== 'up' && !this.leaving.has(index)) return;
     this.current = index;
     if (node.core.nextDeadline > this.now) this.wakeAt(node, node.core.nextDeadline);
     else this.wake(index);
@@ -281,6 +286,12 @@ export abstract class Simulator implements Outbox {
     if (node.core.vectorVersion > versionBefore) this.reportAccepted(index);
     this.invariants?.check(this, index);
     node.control?.notifyListeners();
+    if (this.options.membership !== undefined) this.onMemberStep(index);
+  }
+
+  /** Runs `act` at the current time, after the current step has finished. */
+  protected defer(act: () => void): void {
+    this.queue.put(this.now, act);
   }
 
   /** Sends the node's queued packets and schedules its next wake-up. */
