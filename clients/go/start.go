@@ -21,9 +21,10 @@ var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
 // StartNode starts a standalone node in a new process, on free ports of 127.0.0.1, and waits until the node is ready.
 // [Node.Close] stops the node. The node also exits when the calling process exits.
 //
-// The flags are passed to "peerster node", for example "-cluster=prod" to join a cluster, or "-data=alice-data" for
-// persistent storage. The default dissemination strategy is tree. Relative paths, including the default _SharedFiles
-// and _Downloads directories, are resolved against the working directory.
+// The flags are passed to "peerster node", for example "-data=alice-data" for persistent storage, or "-join=ADDRESS",
+// "-cluster-key=FILE" and "-tag=KEY=VALUE" for a member of a cluster. StartNode does not wait until the node has reached
+// a seed. The default dissemination strategy is tree. Relative paths, including the default _SharedFiles and _Downloads
+// directories, are resolved against the working directory.
 //
 // StartNode fails with reason NOT_STARTED if the program is missing, exits, or is not ready within 20 seconds. The
 // error includes the program's output.

@@ -25,9 +25,14 @@ import type { GrpcServer } from './serve-node.js';
 
 /** Options for {@link EmbeddedNode.open}. */
 export interface EmbeddedNodeOptions
-  extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'limits' | 'peers' | 'strategy'> {
+  extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'join' | 'limits' | 'peers' | 'strategy'> {
   /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
   readonly peers?: readonly NodeOrAddress[] | undefined;
+  /**
+   * Seeds through which the node joins its cluster, as nodes or as `host:port`. The node keeps trying them in the
+   * background. To wait until it has joined, call {@link EmbeddedNode.join}.
+   */
+  readonly join?: readonly NodeOrAddress[] | undefined;
   /** Dissemination strategy: a built-in name, or a function that creates a custom strategy. Default: `tree`. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | undefined;
   /** UDP address to listen on, as `host:port`. Default: a free port on 127.0.0.1. */
@@ -150,11 +155,16 @@ export class EmbeddedNode implements AsyncDisposable {
    * Starts a node. If the call fails, no socket or file is left open.
    *
    * @throws {PeersterError} `INVALID_NAME`, `INVALID_ADDRESS` (also if a port is in use), `INVALID_SETTING`,
-   *   `INVALID_REQUEST` or `DISK_FAILED`.
+   *   `INVALID_REQUEST`, `UNREADABLE_FILE` or `DISK_FAILED`.
    */
   static async open(options: EmbeddedNodeOptions): Promise<EmbeddedNode> {
-    const { gossipAddress = '127.0.0.1:0', peers } = options;
-    const udp = await openUdpNode({ ...options, gossipAddress, peers: peers?.map(addressOf) }).catch(throwPublicError);
+    const { gossipAddress = '127.0.0.1:0', peers, join } = options;
+    const udp = await openUdpNode({
+      ...options,
+      gossipAddress,
+      peers: peers?.map(addressOf),
+      join: join?.map(addressOf),
+    }).catch(throwPublicError);
     const node = new EmbeddedNode(udp);
     try {
       if (options.uiPort !== undefined) await node.serve(options.uiPort, options);
@@ -359,10 +369,13 @@ export class EmbeddedNode implements AsyncDisposable {
     });
   }
 
-  /** Closes the sockets immediately, and resolves when all resources have been released. Safe to call repeatedly. */
+  /**
+   * Leaves the cluster gracefully if the node runs membership, and closes the sockets. Resolves when all resources have
+   * been released. Safe to call repeatedly.
+   */
   close(): Promise<void> {
     return withPublicErrors(async () => {
-      this.udp.close();
+      await this.udp.leave();
       await this.server?.close();
       await this.udp.closed;
     });

@@ -4,6 +4,7 @@ import {
   HealthCheckResponse_ServingStatus as ServingStatus,
 } from '../gen/grpc/health/v1/health.js';
 import type { NodeControl } from '../node/control/node-control.js';
+import { findReadinessProblem } from '../node/control/readiness.js';
 import { whenAborted } from '../node/when-aborted.js';
 import type { ServiceHandlers } from './rpc-method.js';
 
@@ -12,15 +13,15 @@ import type { ServiceHandlers } from './rpc-method.js';
  * the server as a whole, whose service name is the empty string.
  *
  * The status is SERVING until `shutdownSignal` is aborted. If `node` is given, the status is NOT_SERVING until the node
- * is ready to assign rumor IDs.
+ * is ready to assign rumor IDs and has joined its cluster.
  */
 export function createHealthService(
   services: readonly string[],
   shutdownSignal: AbortSignal,
-  node?: Pick<NodeControl, 'query' | 'ready'>,
+  node?: Pick<NodeControl, 'query' | 'until'>,
 ): ServiceHandlers<typeof HealthDefinition> {
   const names = ['', ...services];
-  const isReady = (): boolean => node?.query(({ isSettled }) => isSettled) ?? true;
+  const isReady = (): boolean => node?.query(findReadinessProblem) === undefined;
   const statusOf = (service: string): ServingStatus => {
     if (!names.includes(service)) return ServingStatus.SERVICE_UNKNOWN;
     return shutdownSignal.aborted || !isReady() ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
@@ -35,7 +36,7 @@ export function createHealthService(
       yield { status: statusOf(service) };
       if (names.includes(service) && !isReady()) {
         // The wait rejects if the call ends or the server shuts down. Both cases are handled below.
-        await node?.ready(ended).catch(() => {});
+        await node?.until(isReady, ended).catch(() => {});
         if (!ended.aborted) yield { status: statusOf(service) };
       }
       await whenAborted(ended);

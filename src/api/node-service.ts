@@ -54,8 +54,8 @@ export function createNodeService(
   };
 }
 
-/** Closes the node in the next event-loop iteration, so that the response is sent first. */
+/** Leaves the cluster and closes the node in the next event-loop iteration, so that the response is sent first. */
 function shutdown({ control }: ServiceContext): ShutdownResponse {
-  setImmediate(() => control.close());
+  setImmediate(() => void control.leave());
   return {};
 }

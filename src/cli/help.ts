@@ -32,6 +32,7 @@ const COMMAND_GROUPS = {
     ['log', "check, export, compact, back up or restore a node's log"],
     ['tls', 'manage TLS certificates for remote access'],
     ['keys', 'generate message signing keys'],
+    ['cluster-key', "generate the key that encrypts a cluster's traffic"],
   ],
   'Testing and debugging commands': [
     ['network', 'run, simulate and control networks of nodes'],
@@ -58,7 +59,7 @@ export type CommandName = (typeof COMMANDS)[number][0];
 
 function formatCommandGroups(): string {
   const sections = Object.entries(COMMAND_GROUPS).map(([heading, commands]) =>
-    [`${heading}:`, ...commands.map(([name, summary]) => `  ${name.padEnd(12)}${summary}`)].join('\n'),
+    [`${heading}:`, ...commands.map(([name, summary]) => `  ${name.padEnd(13)}${summary}`)].join('\n'),
   );
   return sections.join('\n\n');
 }

@@ -133,6 +133,18 @@ export class FakeControl implements NodeControl {
     return this.command((node) => node.removePeer(peer));
   }
 
+  async join(): Promise<never> {
+    unsupported();
+  }
+
+  async leave(): Promise<void> {
+    this.close();
+  }
+
+  async until(condition: (node: Node) => boolean, signal?: AbortSignal): Promise<void> {
+    for (; !condition(this.node); await setImmediate()) signal?.throwIfAborted();
+  }
+
   wallTime(at: number): number {
     return this.info.startTime + at;
   }

@@ -1,6 +1,7 @@
 // Serves a node's Prometheus metrics and its liveness and readiness probes over HTTP.
 import { setImmediate } from 'node:timers/promises';
 import type { NodeControl } from '../../node/control/node-control.js';
+import { findReadinessProblem } from '../../node/control/readiness.js';
 import { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { addNodeMetrics, addProcessMetrics } from '../../node/metrics/node-metrics.js';
 import type { CallObserver } from '../rpc-method.js';
@@ -42,7 +43,7 @@ const STALL_THRESHOLD_MS = 30_000;
  *
  * The liveness check fails if the node's timers are long overdue although the event loop is running, unless `isPaused`
  * reports a deliberate pause. If the event loop itself is blocked, the probe gets no response at all. The readiness
- * check passes once the node can assign rumor IDs.
+ * check passes once the node can assign rumor IDs and has joined its cluster.
  */
 export function createNodeHealthChecks(control: NodeControl, isPaused = (): boolean => false): HealthChecks {
   return {
@@ -56,11 +57,7 @@ export function createNodeHealthChecks(control: NodeControl, isPaused = (): bool
         : undefined;
     },
     readinessProblem() {
-      if (control.closing.aborted) return 'the node is closing';
-      const isReady = control.query(({ isSettled }) => isSettled);
-      return isReady
-        ? undefined
-        : 'the node cannot publish until a peer reports which rumor IDs the node has already used';
+      return control.closing.aborted ? 'the node is closing' : control.query(findReadinessProblem);
     },
   };
 }

@@ -93,7 +93,7 @@ class NodeRunner {
 
   /**
    * @param options Updated with the name and ports of the first instance, so that later instances reuse them.
-   * @param onEnd Called just before each instance closes. `isClosing` is true after a Shutdown call or a disk failure.
+   * @param onEnd Called just before each instance closes. `isClosing` is true after a Shutdown call or a failure.
    */
   constructor(
     private options: NodeArguments,
@@ -128,7 +128,7 @@ class NodeRunner {
       );
       const node = await Promise.race([opening, this.stopped]);
       if (node !== undefined) return await this.runInstance(node, failed.signal);
-      void opening.then((lateNode) => lateNode.close()).catch(() => {});
+      void opening.then((lateNode) => lateNode.leave()).catch(() => {});
       return true;
     } catch (error) {
       if (!isAttached) throw error;
@@ -157,7 +157,10 @@ class NodeRunner {
       shouldExit = this.stop.aborted || node.closing.aborted;
       failed.throwIfAborted(); // A node cannot disseminate rumors after its custom strategy has failed.
     } finally {
-      this.onEnd(node.closing.aborted);
+      const isClosing = node.closing.aborted;
+      // An attached run replaces an instance to simulate a crash, which the other members must not learn in advance.
+      if (attachable?.isAttached !== true) await node.leave();
+      this.onEnd(isClosing);
       node.close();
       outputs.lineWriter.flush();
       // With -allow-attach, an attached run keeps a watch stream open, so closing the server here would block. In that

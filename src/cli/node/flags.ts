@@ -11,6 +11,7 @@ import { validateClusterMember, validateClusterName } from '../../core/protocol/
 import { LIMITS } from '../../core/protocol/limits.js';
 import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
+import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
@@ -46,20 +47,43 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       placeholder: 'IP:PORT,…',
       description: 'comma-separated list of initial peers; a host name stands for all of its addresses',
     },
+  ],
+  'Cluster flags': [
+    {
+      name: 'join',
+      placeholder: 'HOST:PORT,…',
+      description:
+        'join a cluster through these seeds and choose neighbors automatically; can be repeated; a host name stands for all of its addresses, which may include this node (see docs/guides/run-a-cluster.md)',
+    },
+    {
+      name: 'cluster-key',
+      placeholder: 'FILE',
+      description:
+        'encrypt and authenticate all gossip with the keys in this file, which is reloaded when it changes; see "peerster cluster-key" (default: no encryption)',
+    },
+    {
+      name: 'tag',
+      placeholder: 'KEY=VALUE',
+      description:
+        'tag that all members see in their member lists; can be repeated; the environment variable takes a comma-separated list',
+    },
+    {
+      name: 'membership',
+      description: 'keep a member list and detect failures (default: true with -join, and in a cluster without -peers)',
+    },
     {
       name: 'cluster',
       placeholder: 'NAME',
       description:
-        'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: no cluster, compatible with the EPFL course)',
+        'gossip only with nodes that have the same cluster name, with stronger delivery guarantees; see docs/concepts/clusters.md (default: "default" with -join or -cluster-key; otherwise no cluster, compatible with the EPFL course)',
     },
   ],
   'Protocol flags': [
     {
       name: 'strategy',
       placeholder: 'STRATEGY',
-      defaultValue: 'mongering',
       description:
-        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md',
+        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md (default: tree with membership, otherwise mongering)',
     },
     {
       name: 'simple',
@@ -222,7 +246,10 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
         'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
     },
     { name: 'v', description: 'print "Gossiper running" when the node is ready' },
-    { name: 'ready', description: 'print a JSON line with the bound addresses when the node is ready' },
+    {
+      name: 'ready',
+      description: 'print a JSON line with the bound addresses when the node accepts calls, without waiting for a seed',
+    },
   ],
   'Testing flags': [
     {
@@ -253,9 +280,11 @@ export const NODE_HELP_FOOTER = `Examples:
     -peers 127.0.0.1:5000,127.0.0.1:5002
   peerster node -UIPort=0 -gossipAddr=127.0.0.1:0 -ready \\
     -set=coin=0.3,ackTimeout=500
+  peerster node -name=carol -gossipAddr=0.0.0.0:5000 -tag=role=worker \\
+    -join=seeds.example.org:5000 -cluster-key=cluster.key
 
 Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
-start (for example, because a port is in use); 2 for invalid flags.
+start (for example, because a port or its name is in use); 2 for invalid flags.
 `;
 
 /**
@@ -318,15 +347,25 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
   const metrics = values.get('metrics') ?? '';
   const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
   checkStorageFlags(values);
-  const cluster = values.get('cluster') || undefined;
+  const peers = splitAddresses([values.get('peers') ?? '']);
+  const requested = {
+    cluster: values.get('cluster') || undefined,
+    join: splitAddresses(values.getAll('join')).map((address) => address.trim()),
+    clusterKey: toAbsolute(values.get('cluster-key')),
+    membership: values.get('membership') === undefined ? undefined : values.isEnabled('membership'),
+    tags: parseTags(values),
+  };
+  const { cluster, membership } = withUsageErrors(() => resolveClusterOptions(requested, peers.length > 0));
   const parsed: NodeArguments = {
+    ...requested,
+    membership,
     name: values.get('name'),
     cluster: cluster && withUsageErrors(() => validateClusterName(cluster)),
     defaultName: defaultName(values.get('gossipAddr') as string),
     gossipAddress: values.get('gossipAddr') as string,
     advertise: values.get('advertise'),
     forgetPeers: values.isEnabled('forget-peers'),
-    peers: (values.get('peers') ?? '').split(',').filter((peer) => peer.trim() !== ''),
+    peers,
     settings: {
       antiEntropy: parseSeconds('antiEntropy', values),
       routeRumorInterval: parseSeconds('rtimer', values),
@@ -347,7 +386,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     origins: withUsageErrors(() =>
       parseOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
-    strategy: parseStrategy(values),
+    strategy: parseStrategy(values, membership ? 'tree' : 'mongering'),
     verbose: values.isEnabled('v'),
     ready: values.isEnabled('ready'),
     output,
@@ -374,6 +413,27 @@ function checkStorageFlags(values: FlagValues): void {
   const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isOnCommandLine(name));
   if (flag !== undefined && values.get('data') === undefined)
     throw new UsageError(`-${flag} requires a data directory; add -data=DIR`);
+}
+
+/** Splits comma-separated lists of addresses and drops the empty items. */
+function splitAddresses(lists: readonly string[]): string[] {
+  return lists.flatMap((list) => list.split(',')).filter((address) => address.trim() !== '');
+}
+
+/**
+ * Parses the tags. The last value of a key wins. A value can contain commas, so the environment variable is split only
+ * at commas that are followed by another `KEY=`.
+ */
+function parseTags(values: FlagValues): Record<string, string> {
+  const given = values.getAll('tag');
+  const pairs = values.isOnCommandLine('tag') ? given : given.flatMap((list) => list.split(/,\s*(?=[^,=]+=)/));
+  return Object.fromEntries(
+    pairs.map((pair) => {
+      const at = pair.indexOf('=');
+      if (at < 1) throw new UsageError(`invalid -tag value "${pair}": must be KEY=VALUE, for example -tag=role=worker`);
+      return [pair.slice(0, at), pair.slice(at + 1)];
+    }),
+  );
 }
 
 function parseUi(values: FlagValues): NodeArguments['ui'] {
@@ -407,8 +467,8 @@ function defaultName(gossipAddress: string): string {
  * @throws UsageError if the strategy is invalid or conflicts with -simple, or if -strategy is omitted and a setting
  *   requires another strategy.
  */
-function parseStrategy(values: FlagValues): string {
-  const [strategy, isExplicit] = [values.get('strategy') as string, values.isOnCommandLine('strategy')];
+function parseStrategy(values: FlagValues, fallback: string): string {
+  const [strategy, isExplicit] = [values.get('strategy') ?? fallback, values.isOnCommandLine('strategy')];
   if (values.isEnabled('simple') && isExplicit && strategy !== 'simple')
     throw new UsageError(`-simple cannot be combined with -strategy=${strategy}`);
   if (values.isEnabled('simple')) return 'simple';

@@ -1,13 +1,24 @@
-// The listener and shutdown handling that the UDP node and the emulator's nodes have in common.
+// The listeners, waits, joining and shutdown that the UDP node and the emulator's nodes have in common.
 
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
-import { PeersterError } from '../../core/protocol/errors.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
+import { escapeName } from '../../core/protocol/names.js';
+import type { JoinOptions, NodeClock } from './node-control.js';
+
+/** Lower bound for the default timeout of `join`. */
+const MIN_JOIN_TIMEOUT_MS = 10_000;
+/** Maximum number of addresses in one `join` call, each of which can cost a DNS lookup. */
+const MAX_JOIN_ADDRESSES = 64;
+/** Maximum number of seeds that an error message lists. */
+const MAX_LISTED_SEEDS = 5;
+/** Maximum duration of `leave`. The protocol gives up sooner, unless the node is paused meanwhile. */
+const MAX_LEAVE_MS = 2_000;
 
 /**
  * Base class for implementations of `NodeControl`. Manages event listeners, change listeners, callers that are waiting
- * for the node to become ready, and the `closing` signal.
+ * for a condition, and the `closing` signal.
  *
  * Events are delivered synchronously and are constructed only if they have a listener. Changes to the log or the
  * version vector are coalesced and reported when the host calls `notifyListeners`.
@@ -16,16 +27,23 @@ export abstract class NodeControlBase {
   /** Event listeners by event kind. Kinds without listeners have no entry. */
   private readonly eventListeners = new Map<EventKind, Set<(event: NodeEvent) => void>>();
   private readonly changeListeners = new Set<() => void>();
-  /** Callbacks that settle the pending `ready` calls. Passing an error rejects the call. */
-  private readonly readyWaiters = new Set<(reason?: Error) => void>();
+  /** The conditions of the pending `until` calls, by the callback that settles the call. An error rejects the call. */
+  private readonly waiters = new Map<(reason?: Error) => void, (node: Node) => boolean>();
   private readonly closeController = new AbortController();
   private lastVersion = -1;
+  private leaving: Promise<void> | undefined;
 
+  abstract readonly clock: NodeClock;
   protected abstract readonly node: Node;
 
   abstract command<T>(act: (node: Node) => T): T;
 
   abstract resolve(address: string): Promise<Peer>;
+
+  /** Returns the member addresses that a seed address stands for, without this node's own. Throws INVALID_ADDRESS. */
+  protected abstract resolveSeed(address: string): Promise<readonly string[]>;
+
+  abstract close(): void;
 
   async addPeer(address: string): Promise<PeerInfo | undefined> {
     const peer = await this.resolve(address);
@@ -43,21 +61,108 @@ export abstract class NodeControlBase {
   }
 
   /** Resolves when the node has determined its next rumor ID. Rejects with CLOSED or the abort reason of `signal`. */
-  async ready(signal?: AbortSignal): Promise<void> {
+  ready(signal?: AbortSignal): Promise<void> {
+    return this.until(({ isSettled }) => isSettled, signal);
+  }
+
+  /** Resolves when `condition` holds. Rejects with CLOSED or the abort reason of `signal`. */
+  async until(condition: (node: Node) => boolean, signal?: AbortSignal): Promise<void> {
     this.closing.throwIfAborted();
-    if (this.node.isSettled) return;
+    if (condition(this.node)) return;
     signal?.throwIfAborted();
     let end = (_reason?: Error): void => {};
     const settled = new Promise<void>(
       (resolve, reject) => (end = (reason) => (reason === undefined ? resolve() : reject(reason))),
     );
     const onAbort = (): void => end(signal?.reason as Error);
-    this.readyWaiters.add(end);
+    this.waiters.set(end, condition);
     signal?.addEventListener('abort', onAbort);
     await settled.finally(() => {
-      this.readyWaiters.delete(end);
+      this.waiters.delete(end);
       signal?.removeEventListener('abort', onAbort);
     });
+  }
+
+  async join(addresses: readonly string[], { timeout, signal }: JoinOptions = {}): Promise<readonly string[]> {
+    const { membership, settings, name } = this.node;
+    if (membership === undefined)
+      throw new PeersterError(
+        'INVALID_STATE',
+        'cannot join because this node runs without membership; start it with -join, or with -cluster and -membership',
+      );
+    const seeds = await this.resolveSeeds(addresses);
+    if (seeds.length === 0) return [];
+    const listReached = (): string[] => seeds.filter((seed) => membership.hasReached(seed));
+    const failed = new AbortController();
+    const candidates = new Set(seeds);
+    const stopListening = this.onEvent(new Set(['join-refused']), (event) => {
+      if (event.kind !== 'join-refused') return;
+      candidates.delete(event.address);
+      if (event.reason === 'name-in-use' || candidates.size === 0) failed.abort(joinRefusedError(name, event));
+    });
+    // A seed that still lists this node's previous run as alive needs one detection time to accept the new run.
+    const ms = timeout ?? Math.max(MIN_JOIN_TIMEOUT_MS, 3 * (settings.linkTimeout + settings.failureDelay));
+    try {
+      this.command(() => membership.join(seeds));
+      const ended = AbortSignal.any(signal === undefined ? [failed.signal] : [failed.signal, signal]);
+      if (await this.untilOrTimeout(() => listReached().length > 0, ms, ended)) return listReached();
+    } finally {
+      stopListening();
+    }
+    const listed = `${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')}${seeds.length > MAX_LISTED_SEEDS ? ', …' : ''}`;
+    throw new PeersterError(
+      'TIMED_OUT',
+      `no seed accepted this node within ${ms / 1_000} s (tried ${listed}); check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same -cluster and -cluster-key`,
+    );
+  }
+
+  /** Resolves the addresses for `join`. An address that does not resolve is an error only if no other seed remains. */
+  private async resolveSeeds(addresses: readonly string[]): Promise<readonly string[]> {
+    if (addresses.length === 0 || addresses.length > MAX_JOIN_ADDRESSES)
+      throw invalidRequest(`invalid number of seed addresses ${addresses.length}: must be 1 to ${MAX_JOIN_ADDRESSES}`);
+    const results = await Promise.allSettled(addresses.map((address) => this.resolveSeed(address)));
+    const seeds = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+    const failure = results.find((result) => result.status === 'rejected');
+    if (seeds.length === 0 && failure !== undefined) throw failure.reason;
+    return [...new Set(seeds)];
+  }
+
+  leave(): Promise<void> {
+    this.leaving ??= this.leaveAndClose();
+    return this.leaving;
+  }
+
+  private async leaveAndClose(): Promise<void> {
+    try {
+      const { membership } = this.node;
+      if (membership !== undefined) {
+        this.command(() => membership.leave());
+        await this.untilOrTimeout(() => membership.hasLeft, MAX_LEAVE_MS);
+      }
+    } catch (error) {
+      // A paused or closed node cannot announce anything, so the other members report it as failed.
+      if (!(error instanceof PeersterError)) throw error;
+    }
+    this.close();
+  }
+
+  /** Waits like `until` and lets virtual time advance meanwhile. Returns false if `ms` milliseconds pass first. */
+  private async untilOrTimeout(condition: () => boolean, ms: number, signal?: AbortSignal): Promise<boolean> {
+    const expired = new AbortController();
+    const expire = (): void => {
+      this.clock.requestPause?.();
+      expired.abort();
+    };
+    const cleanups = [this.clock.after(ms, expire), this.clock.beginWait()];
+    try {
+      await this.until(condition, signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]));
+      return true;
+    } catch (error) {
+      if (error !== expired.signal.reason) throw error;
+      return false;
+    } finally {
+      for (const cleanup of cleanups) cleanup();
+    }
   }
 
   /**
@@ -90,10 +195,10 @@ export abstract class NodeControlBase {
   }
 
   /**
-   * Calls the change listeners if the node has changed, and resolves pending `ready` calls if the node is ready. The
-   * host must call this method after each batch of steps.
+   * Calls the change listeners if the node has changed, and resolves the `until` calls whose condition holds.
+   * The host must call this method after each batch of steps.
    *
-   * @returns Whether any `ready` call was resolved.
+   * @returns Whether any `until` call was resolved.
    */
   notifyListeners(): boolean {
     const { log, vectorVersion, replicationVersion } = this.node;
@@ -103,15 +208,34 @@ export abstract class NodeControlBase {
       this.lastVersion = version;
       for (const listener of this.changeListeners) listener();
     }
-    if (this.readyWaiters.size === 0 || !this.node.isSettled) return false;
-    for (const end of this.readyWaiters) end();
-    this.readyWaiters.clear();
-    return true;
+    const { size } = this.waiters;
+    if (size === 0) return false;
+    for (const [end, condition] of this.waiters) if (condition(this.node) && this.waiters.delete(end)) end();
+    return this.waiters.size < size;
   }
 
-  /** Aborts the `closing` signal and rejects pending `ready` calls. Called when the node closes or crashes. */
-  markClosed(): void {
-    this.closeController.abort(new PeersterError('CLOSED', 'the node is closing'));
-    for (const end of this.readyWaiters) end(this.closing.reason as Error);
+  /** Aborts the `closing` signal and rejects pending `until` calls. Called when the node closes or crashes. */
+  markClosed(message = 'the node is closing'): void {
+    this.closeController.abort(new PeersterError('CLOSED', message));
+    for (const end of this.waiters.keys()) end(this.closing.reason as Error);
   }
+}
+
+/** Creates the error for a join that another node has refused. */
+export function joinRefusedError(
+  name: string,
+  { reason, address }: NodeEvent & { kind: 'join-refused' },
+): PeersterError {
+  const other = escapeName(address);
+  if (reason === 'name-in-use')
+    return new PeersterError(
+      'NAME_IN_USE',
+      `the name "${escapeName(name)}" is already in use by a running member of the cluster (see ${other}); give this node a unique -name, or stop the other node first`,
+      { address },
+    );
+  return new PeersterError(
+    'INVALID_STATE',
+    `cannot join through ${other} because that node runs without membership; restart that node with -membership, or choose another seed`,
+    { address },
+  );
 }

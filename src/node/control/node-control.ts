@@ -94,6 +94,13 @@ export interface FileControl {
   delete(metahash: string, name: string | undefined): Promise<void>;
 }
 
+/** The conditions that end `NodeControl.join` early. */
+export interface JoinOptions {
+  /** Maximum time to wait for a seed, in milliseconds. Defaults to three detection times, and at least 10 s. */
+  readonly timeout?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** A change to a node's peers that a client has requested. */
 export type PeerChange = 'add' | 'remove';
 
@@ -157,11 +164,27 @@ export interface NodeControl {
   addPeer(address: string): Promise<PeerInfo | undefined>;
   /** Removes all peers at an address, and returns whether there were any. Throws INVALID_ADDRESS. */
   removePeer(address: string): Promise<boolean>;
+  /**
+   * Joins a cluster through the given seeds, and resolves when one of them has accepted the node. A host name stands
+   * for all of its addresses. The node keeps trying the seeds after a timeout.
+   *
+   * @returns The addresses that have been reached so far. The list is empty if all addresses belong to this node.
+   * @throws INVALID_REQUEST, INVALID_ADDRESS, TIMED_OUT, NAME_IN_USE, CLOSED, or INVALID_STATE if this node or all of the
+   *   seeds run without membership.
+   */
+  join(addresses: readonly string[], options?: JoinOptions): Promise<readonly string[]>;
+  /**
+   * Announces to the other members that the node is leaving, waits briefly for its neighbors to acknowledge that, and
+   * then calls `close`. A node without membership closes immediately. The promise never rejects.
+   */
+  leave(): Promise<void>;
+  /** Resolves when `condition` holds. It is checked after each batch of steps. Rejects as `ready` does. */
+  until(condition: (node: Node) => boolean, signal?: AbortSignal): Promise<void>;
   /** Converts a time on the node's monotonic clock to milliseconds since the Unix epoch. */
   wallTime(at: number): number;
   /** Signal that is aborted when the node starts to close. Open streams then end with UNAVAILABLE. */
   readonly closing: AbortSignal;
-  /** Starts closing the node and returns immediately. */
+  /** Starts closing the node and returns immediately. Other members report the node as failed, unlike after `leave`. */
   close(): void;
 }
 

@@ -2,7 +2,7 @@ import { LOG_LEVELS, type LogFields, type LoggerOptions, type LogLevel, type Log
 
 /** A callback that receives a human-readable diagnostic message and its structured fields. */
 export type DiagnosticReporter = (
-  level: 'info' | 'warn',
+  level: 'info' | 'warn' | 'error',
   message: string,
   fields?: Readonly<Record<string, string | number>>,
 ) => void;

@@ -9,6 +9,7 @@ import type { LogEntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
+import { findReadinessProblem } from '../control/readiness.js';
 import { LIMIT_EFFECTS, type LimitMonitor } from '../limit-monitor.js';
 import type { MetricRegistry, Sample } from './metric-registry.js';
 
@@ -52,9 +53,9 @@ function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_ready',
-      help: 'Whether the node is ready to publish messages. The value is 0 while the node is recovering its rumor IDs or shutting down, and 1 otherwise.',
+      help: 'Whether the node is ready to publish messages. The value is 0 while the node is recovering its rumor IDs, waiting for a seed or shutting down, and 1 otherwise.',
     },
-    () => control.query(({ isSettled }) => (isSettled && !control.closing.aborted ? 1 : 0)),
+    () => (control.query(findReadinessProblem) === undefined && !control.closing.aborted ? 1 : 0),
   );
 }
 

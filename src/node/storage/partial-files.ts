@@ -122,15 +122,19 @@ export const WORLD_READABLE_MODE = 0o644;
 /**
  * Atomically creates a file and its parent directories, unless the file already exists. If several processes create the
  * file concurrently, exactly one of them wins. File system errors propagate to the caller.
+ *
+ * @returns Whether this call created the file.
  */
-export function createFile(path: string, contents: Contents): void {
-  if (existsSync(path)) return; // Return before writing anything, because the directory may be read-only.
+export function createFile(path: string, contents: Contents): boolean {
+  if (existsSync(path)) return false; // Return before writing anything, because the directory may be read-only.
   ensureDirectory(dirname(path));
-  withPartial(path, contents, PRIVATE_MODE, (partial) => {
+  return withPartial(path, contents, PRIVATE_MODE, (partial) => {
     try {
       linkSync(partial, path);
+      return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      return false;
     }
   });
 }
@@ -142,12 +146,12 @@ export function replaceFile(path: string, contents: Contents, mode = PRIVATE_MOD
 
 type Contents = string | Uint8Array;
 
-function withPartial(path: string, contents: Contents, mode: number, finish: (partial: string) => void): void {
+function withPartial<T>(path: string, contents: Contents, mode: number, finish: (partial: string) => T): T {
   const partial = makePartialFilePath(dirname(path));
   try {
     // Sync the file so that a crash cannot leave an empty key file.
     writeFileSync(partial, contents, { mode, flush: true });
-    finish(partial);
+    return finish(partial);
   } finally {
     rmSync(partial, { force: true });
   }

@@ -1,5 +1,5 @@
-// Starts a `UdpNode`: validates the options, binds the socket, opens the data directory, resolves the peers and loads
-// the signing keys. If any step fails, the resources acquired so far are released.
+// Starts a `UdpNode`: validates the options, binds the socket, opens the data directory, resolves the peers and seeds,
+// and loads the keys. If any step fails, the resources acquired so far are released.
 
 import { randomInt, randomUUID } from 'node:crypto';
 import { closeSync } from 'node:fs';
@@ -20,6 +20,8 @@ import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { validateName } from '../../core/protocol/node-name.js';
 import { type Settings, settings, validateStrategySettings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
+import { ClusterKeyFile } from '../cluster-key-file.js';
+import { type ClusterOptions, resolveClusterOptions } from '../cluster-options.js';
 import { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
@@ -30,9 +32,17 @@ import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
-import { type Address, canonicalHost, isUnspecified, parseAddress, parsePeerList } from './addresses/address.js';
+import {
+  type Address,
+  canonicalHost,
+  isLoopback,
+  isUnspecified,
+  parseAddress,
+  parsePeerList,
+} from './addresses/address.js';
 import { AddressBook, type UdpPeer } from './addresses/address-book.js';
 import {
+  chooseMemberAddress,
   OwnAddresses,
   parseNumericAddress,
   resolveAdvertisedAddress,
@@ -40,11 +50,12 @@ import {
   resolvePeers,
 } from './addresses/hosts.js';
 import { listInterfaces } from './addresses/interfaces.js';
+import { SeedList } from './addresses/seeds.js';
 import { SYSTEM_CLOCK, timeoutSignal } from './system-clock.js';
 import { UdpNode } from './udp-node.js';
 import { type DatagramTransport, UdpSocket } from './udp-socket.js';
 
-export interface UdpNodeOptions {
+export interface UdpNodeOptions extends ClusterOptions {
   /**
    * Name of the node, 1 to 255 bytes long. Defaults to the name stored in the data directory, or to `defaultName` if
    * there is none.
@@ -53,12 +64,6 @@ export interface UdpNodeOptions {
   readonly defaultName?: string | undefined;
   /** Whether to use the node's advertised address as its name, instead of `name`. */
   readonly isNamedByAddress?: boolean | undefined;
-  /**
-   * Name of the cluster to join: 1 to 32 ASCII letters, digits, `.`, `_` or `-`. The node then gossips only with nodes
-   * that have the same cluster name, and gives the stronger guarantees in docs/concepts/clusters.md. By default, the
-   * node belongs to no cluster and is compatible with the EPFL course (CS-438).
-   */
-  readonly cluster?: string | undefined;
   /** UDP address to listen on, as `host:port`. Port 0 selects any free port. */
   readonly gossipAddress: string;
   /** Address to advertise to other nodes, if it differs from the bound address. Port 0 stands for the bound port. */
@@ -96,7 +101,10 @@ export interface UdpNodeOptions {
   readonly sync?: SyncMode | undefined;
   /** Size and age limits for the log in the data directory. By default, all messages are kept. */
   readonly retention?: Retention | undefined;
-  /** Overrides how the node names and connects to other nodes. By default, the node uses their socket addresses. */
+  /**
+   * Overrides how the node names and connects to other nodes. By default, the node uses their socket addresses. If this
+   * option is set, `join` lists addresses of these connections, which are not resolved.
+   */
   readonly connections?: Connections | undefined;
   /** Seed for the node's random choices. Defaults to a random seed. */
   readonly seed?: number | undefined;
@@ -117,8 +125,8 @@ export interface UdpNodeOptions {
 type CheckedOptions = ReturnType<typeof checkOptions>;
 
 /**
- * Validates the options and applies the defaults. Throws INVALID_NAME, INVALID_ADDRESS, INVALID_SETTING or
- * INVALID_REQUEST.
+ * Validates the options and applies the defaults. Throws INVALID_NAME, INVALID_ADDRESS, INVALID_SETTING,
+ * INVALID_REQUEST or UNREADABLE_FILE.
  */
 function checkOptions(options: UdpNodeOptions) {
   const {
@@ -137,10 +145,18 @@ function checkOptions(options: UdpNodeOptions) {
   if (strategy === undefined)
     validateStrategySettings(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
   const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
-  const cluster = options.cluster === undefined ? undefined : validateClusterName(options.cluster);
+  const configured = (peers ?? []).flatMap(parsePeerList);
+  const { cluster, membership } = resolveClusterOptions(options, configured.length > 0);
+  if (cluster !== undefined) validateClusterName(cluster);
   validateClusterMember(cluster, changes, factory.isSimple === true);
+  const report = onDiagnostic ?? (() => {});
   return {
     cluster,
+    hasMembership: membership,
+    join: options.join ?? [],
+    seedAddresses: options.connections === undefined ? (options.join ?? []).map(parseSeed) : [],
+    tags: options.tags ?? {},
+    keyFile: options.clusterKey === undefined ? undefined : new ClusterKeyFile(options.clusterKey, report),
     name: name === undefined ? undefined : validateName(name),
     defaultName: defaultName ?? 'node',
     isNamedByAddress: options.isNamedByAddress === true,
@@ -150,16 +166,20 @@ function checkOptions(options: UdpNodeOptions) {
     strategy: factory,
     seed: seed ?? randomInt(2 ** 48 - 1),
     memory: memoryLimitBytes ?? processMemory(),
-    configured: (peers ?? []).flatMap(parsePeerList),
+    configured,
     forgetPeers: options.forgetPeers === true,
     connections: options.connections,
     wrapSocket: options.wrapSocket,
     advertised: advertise === undefined ? undefined : parseAddress(advertise, 'bind'),
-    report: onDiagnostic ?? (() => {}),
-    limits: options.limits ?? new LimitMonitor(onDiagnostic ?? (() => {})),
+    report,
+    limits: options.limits ?? new LimitMonitor(report),
     directories: resolveDirectories(directories ?? {}),
     signing: signing ?? {},
   };
+}
+
+function parseSeed(text: string): Address {
+  return parseAddress(text, 'peer');
 }
 
 /**
@@ -177,7 +197,8 @@ function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
 /**
  * Starts a node on a UDP socket. If startup fails, no socket or file is left open.
  *
- * @throws INVALID_NAME, INVALID_ADDRESS (also if the port is in use), INVALID_SETTING, INVALID_REQUEST or DISK_FAILED.
+ * @throws INVALID_NAME, INVALID_ADDRESS (also if the port is in use), INVALID_SETTING, INVALID_REQUEST,
+ *   UNREADABLE_FILE or DISK_FAILED.
  */
 export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
   const checked = checkOptions(options);
@@ -192,7 +213,7 @@ export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
 
 async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<UdpNode> {
   const { directories, report } = options;
-  const advertised = await resolveAdvertisedAddress(socket.address, options.advertised);
+  let advertised = await resolveAdvertisedAddress(socket.address, options.advertised);
   if (
     options.advertised === undefined &&
     isUnspecified(socket.address.host) &&
@@ -202,6 +223,8 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       'warn',
       `cannot list the network interfaces, so the node advertises ${formatAddress(advertised)}; set -advertise to the address at which other machines reach this node`,
     );
+  // Other members would reject this address, so they could never connect to the node.
+  if (options.hasMembership) parseAddress(formatAddress(advertised), 'peer');
   const storedPeers = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());
@@ -209,9 +232,15 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {
     const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
-    const startupPeers = await resolveStartupPeers(configured, socket.address, book);
+    const [startupPeers, startupSeeds] = await Promise.all([
+      resolveStartupPeers(configured, socket.address, book),
+      resolveStartupPeers(options.seedAddresses, socket.address, book),
+    ]);
+    const seeds = new SeedList(startupSeeds, report);
     const peers = startupPeers.flatMap(({ resolved }) => (resolved instanceof Error ? [] : resolved));
     pinned = () => [...peers, ...storedPeers.values()];
+    if (options.hasMembership && options.advertised === undefined && isUnspecified(socket.address.host))
+      advertised = await chooseMemberAddress(advertised, [...seeds.peers, ...peers]);
     const info = {
       name: options.isNamedByAddress
         ? formatAddress(advertised)
@@ -241,7 +270,15 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       book,
       signing,
       connections,
+      hasCustomAddresses: options.connections !== undefined,
+      seeds,
+      membership: initialMembership(options, seeds),
     });
+    if (options.keyFile === undefined && !isLoopback(canonicalHost(socket.address.host)))
+      report(
+        'warn',
+        `gossip on ${formatAddress(socket.address)} is not encrypted: anyone who can reach this address can read all messages and files and send forged packets, and signatures alone keep no reader out; create a key with "peerster cluster-key create" and start every node with -cluster-key`,
+      );
     pinned = () => node.pinnedPeers();
     return node;
   } catch (error) {
@@ -249,6 +286,15 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     if (storedFiles !== undefined) closeVolume(storedFiles.volume);
     throw error;
   }
+}
+
+/** Returns the membership options of the core, or undefined if the node runs without membership. */
+function initialMembership({ hasMembership, connections, join, tags }: CheckedOptions, seeds: SeedList) {
+  if (!hasMembership) return undefined;
+  if (connections === undefined)
+    return { seeds: seeds.addresses, isSeed: seeds.includesSelf || join.length === 0, tags };
+  const others = join.filter((address) => address !== connections.address);
+  return { seeds: others, isSeed: others.length < join.length || join.length === 0, tags };
 }
 
 /** Timeout for the lookups at startup. They are retried later, so a node can start while DNS is down. */

@@ -7,14 +7,14 @@
 // - Running: datagrams and commands are processed.
 // - Paused: commands throw INVALID_STATE, and datagrams are queued as they would be in a socket buffer. The testbed
 //   simulates a crash by pausing the node and closing its socket.
-// - Closed: `close` was called or the disk failed. This state is permanent.
+// - Closed: `close` was called, the disk failed or the node's name is in use. This state is permanent.
 //
 // Invariant: all code that changes the node requests a flush. Otherwise, outgoing packets would wait for the next
 // datagram.
 
 import { randomBytes } from 'node:crypto';
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
-import type { Node, PeerInfo } from '../../core/node.js';
+import type { Node, NodeOptions, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import { formatOrigin } from '../../core/protocol/epoch.js';
@@ -28,7 +28,8 @@ import { validateClusterKeys } from '../../wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
 import { NODE_CIPHER_SUITE } from '../cipher-suite.js';
-import type { DiskWithSyncHook, FileControl, NodeControl, NodeInfo } from '../control/node-control.js';
+import type { ClusterKeyFile } from '../cluster-key-file.js';
+import type { DiskWithSyncHook, FileControl, JoinOptions, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
 import type { LimitMonitor } from '../limit-monitor.js';
 import { createClusterWarner } from '../logging/cluster-warnings.js';
@@ -38,10 +39,12 @@ import type { StoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
-import { type Address, parseAddress } from './addresses/address.js';
+import { type Address, invalidAddress, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { ConfiguredPeers } from './addresses/configured-peers.js';
 import { resolvePeers } from './addresses/hosts.js';
+import type { ResolvedAddress, SeedList } from './addresses/seeds.js';
+import { monitorMembership } from './membership-monitor.js';
 import { MAX_TIMER_DELAY_MS, SYSTEM_CLOCK } from './system-clock.js';
 import {
   type DatagramTransport,
@@ -106,6 +109,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.configuredPeers = this.makeConfiguredPeers();
     for (const { address, resolved } of parts.startupPeers) this.configuredPeers.track(address, resolved);
     parts.storage?.attach(this.makeStorageHost());
+    if (parts.membership !== undefined) this.startMembershipMonitor();
+    parts.keyFile?.watch((keys) => this.setClusterKeys(keys), this.closing);
     this.path = this.listen();
     this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
   }
@@ -151,6 +156,24 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     return peers.find(({ isSelf }) => !isSelf) ?? (peers[0] as UdpPeer);
   }
 
+  override async join(addresses: readonly string[], options?: JoinOptions): Promise<readonly string[]> {
+    // A malformed address is a mistake even if another seed works, unlike a host name that does not resolve.
+    if (!this.parts.hasCustomAddresses) for (const address of addresses) parseAddress(address, 'peer');
+    return super.join(addresses, options);
+  }
+
+  protected async resolveSeed(address: string): Promise<readonly string[]> {
+    const { connections, hasCustomAddresses } = this.parts;
+    if (!hasCustomAddresses) {
+      const peers = await this.lookUp(parseAddress(address, 'peer'));
+      return peers.filter(({ isSelf }) => !isSelf).map(formatAddress);
+    }
+    if (address === connections.address || address === this.info.gossipAddress) return [];
+    const peer = connections.open(address);
+    if (peer === undefined) throw invalidAddress(address, 'no node of this network has that name or address');
+    return [connections.addressOf(peer)];
+  }
+
   override async addPeer(address: string): Promise<PeerInfo | undefined> {
     return this.configuredPeers.add(parseAddress(address, 'peer'));
   }
@@ -181,7 +204,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.socket.close();
     this.closed = Promise.all([this.fileStore.close(), this.storage?.close()]).then(() => {});
     this.configuredPeers.stop(); // Stop only after the storage has recorded the peers under their host names.
-    this.markClosed();
+    this.markClosed(this.failure?.code === 'NAME_IN_USE' ? `the node has stopped: ${this.failure.message}` : undefined);
   }
 
   /**
@@ -312,12 +335,29 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     };
   }
 
+  private startMembershipMonitor(): void {
+    const { seeds, report } = this.parts;
+    monitorMembership({
+      control: this,
+      seeds,
+      bound: this.socket.address,
+      resolve: (address) => this.lookUp(address),
+      step: (act) => this.runOrDefer(act),
+      fail: (failure) => {
+        this.failure ??= failure;
+        queueMicrotask(() => void this.leave());
+      },
+      report,
+    });
+  }
+
   private makeEndpoint(): Endpoint {
     const { info, settings, strategy, seed, memory, peers, signing, storage, connections } = this.parts;
     return new Endpoint({
       name: info.name,
       cluster: this.parts.cluster,
-      encryption: this.parts.clusterKeys && { keys: this.parts.clusterKeys, crypto: NODE_CIPHER_SUITE },
+      encryption: this.parts.keyFile && { keys: this.parts.keyFile.keys, crypto: NODE_CIPHER_SUITE },
+      ...(this.parts.membership && { membership: this.parts.membership }),
       settings,
       simple: strategy.isSimple === true,
       memory,
@@ -358,6 +398,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   *pinnedPeers(): Iterable<UdpPeer> {
     yield* this.endpoint.node.neighbors as readonly UdpPeer[];
     yield* this.configuredPeers.peers();
+    yield* this.parts.seeds.peers;
   }
 }
 
@@ -365,20 +406,25 @@ interface UdpNodeParts {
   readonly info: NodeInfo;
   readonly cluster: string | undefined;
   /** The cluster keys, or undefined if the node does not encrypt. Requires `cluster`. */
-  readonly clusterKeys?: readonly Uint8Array[] | undefined;
+  readonly keyFile: ClusterKeyFile | undefined;
+  /** The initial seeds and tags, or undefined if the node runs without membership. */
+  readonly membership: NodeOptions['membership'];
+  readonly seeds: SeedList;
   readonly settings: Settings;
   readonly strategy: DisseminationFactory;
   readonly seed: number;
   readonly memory: number;
   readonly peers: readonly UdpPeer[];
   /** The configured addresses, each with its part of `peers` or with the error of a failed lookup. */
-  readonly startupPeers: readonly { readonly address: Address; readonly resolved: readonly UdpPeer[] | Error }[];
+  readonly startupPeers: readonly ResolvedAddress[];
   /** The numeric host that the user chose to advertise, if any. */
   readonly advertisedHost: string | undefined;
   readonly socket: UdpSocket;
   readonly wrapSocket: ((socket: UdpSocket) => DatagramTransport) | undefined;
   readonly book: AddressBook;
   readonly connections: Connections;
+  /** Whether `connections` uses its own addresses, such as the node names of a testbed, instead of `ip:port`. */
+  readonly hasCustomAddresses: boolean;
   readonly report: DiagnosticReporter;
   readonly limits: LimitMonitor;
   readonly directories: Directories;

@@ -30,8 +30,19 @@ export interface StartNodeOptions {
    * Default: `tree`.
    */
   readonly strategy?: string;
-  /** Name of the cluster to join (docs/concepts/clusters.md). Default: none, compatible with the EPFL course. */
+  /**
+   * Name of the cluster to join (docs/concepts/clusters.md). Default: `default` with `join` or `clusterKey`. Otherwise,
+   * the node belongs to no cluster and is compatible with the EPFL course.
+   */
   readonly cluster?: string;
+  /** Seeds through which the node joins its cluster in the background, as nodes or gossip addresses. */
+  readonly join?: readonly NodeOrAddress[];
+  /** Path of a file from `peerster cluster-key create`, which enables encryption. Default: no encryption. */
+  readonly clusterKey?: string;
+  /** Whether the node keeps a member list. Default: true with `join`, and in a cluster without `peers`. */
+  readonly membership?: boolean;
+  /** Tags that all members see in their member lists. Requires membership. */
+  readonly tags?: Readonly<Record<string, string>>;
   /** Data directory in which the node persists its log across restarts. Default: no persistence. */
   readonly data?: string;
   /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
@@ -63,8 +74,9 @@ export type Started<Client> = Client & { readonly program: Program };
  * ```
  */
 export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
-  const { name, peers = [], strategy, cluster, data, tls, flags = [] } = options;
+  const { name, peers = [], strategy, cluster, clusterKey, membership, tags = {}, data, tls, flags = [] } = options;
   const peerAddresses = await Promise.all(peers.map((peer) => Node.gossipAddressOf(peer)));
+  const seedAddresses = await Promise.all((options.join ?? []).map((seed) => Node.gossipAddressOf(seed)));
   const directory = makeDirectory();
   const values = {
     UIPort: '0',
@@ -75,13 +87,17 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     peers: peerAddresses.join(',') || undefined,
     strategy,
     cluster,
+    join: seedAddresses.join(',') || undefined,
+    'cluster-key': clusterKey,
+    membership,
     tls,
     data,
   };
   const valueFlags = Object.entries(values).flatMap(([flag, value]) =>
     value === undefined ? [] : `-${flag}=${value}`,
   );
-  const argv = ['node', '-ready', ...valueFlags, ...flags];
+  const tagFlags = Object.entries(tags).map(([key, value]) => `-tag=${key}=${value}`);
+  const argv = ['node', '-ready', ...valueFlags, ...tagFlags, ...flags];
   const program = new Program(argv, { directory, cwd: process.cwd(), defaultEnv: { PEERSTER_STRATEGY: 'tree' } });
   const ready = await readyOrStop(program);
   const server = await connectToProgram(program, ready['uiAddress'] as string, ready);

@@ -1,8 +1,10 @@
 // DNS resolution of addresses, and discovery of the node's own addresses. `OwnAddresses` prevents a node from adding
 // itself as a peer.
 
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { formatAddress } from '../../../core/protocol/address.js';
-import { type Address, canonicalHost, invalidAddress, isUnspecified, parseAddress } from './address.js';
+import { type Address, canonicalHost, invalidAddress, isLoopback, isUnspecified, parseAddress } from './address.js';
 import type { AddressBook, UdpPeer } from './address-book.js';
 import { listInterfaces } from './interfaces.js';
 import { lookUpHost } from './lookup.js';
@@ -122,6 +124,34 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
     return { ...bound, host: isUnspecified(bound.host) ? routableHost(family) : bound.host };
   const [host] = await resolveHosts(configured, { host: '::', port: 0, family: 6 });
   return { host, port: configured.port === 0 ? bound.port : configured.port, family };
+}
+
+/**
+ * Returns the address to publish in the member list if the socket is bound to all interfaces. A machine can have
+ * interfaces that other machines cannot reach, such as a container bridge, so the route to a seed or peer decides.
+ *
+ * @param fallback The result of `resolveAdvertisedAddress`.
+ */
+export async function chooseMemberAddress(fallback: Address, others: readonly UdpPeer[]): Promise<Address> {
+  const remote = others.find(({ host, isSelf }) => !isSelf && !isLoopback(host));
+  const routed = remote && (await findSourceHost(remote));
+  // A socket that is bound to `::` also receives IPv4 datagrams, which helps on a machine without IPv6 addresses.
+  const host = routed ?? (isLoopback(fallback.host) ? routableHost(4) : fallback.host);
+  return isLoopback(host) ? fallback : { host, port: fallback.port, family: host.includes(':') ? 6 : 4 };
+}
+
+/** Returns the source address of datagrams to a peer, or undefined if there is no route. Sends no datagram. */
+async function findSourceHost({ host, port }: UdpPeer): Promise<string | undefined> {
+  const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');
+  try {
+    socket.connect(port, host);
+    await once(socket, 'connect');
+    return socket.address().address;
+  } catch {
+    return undefined;
+  } finally {
+    socket.close();
+  }
 }
 
 /**

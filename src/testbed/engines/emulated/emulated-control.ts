@@ -129,6 +129,11 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
     return this.host.resolve(address);
   }
 
+  protected async resolveSeed(address: string): Promise<readonly string[]> {
+    const other = this.host.resolve(address).port;
+    return other === this.index ? [] : [this.host.names[other] as string];
+  }
+
   async beforePeerChange(change: PeerChange, address: string): Promise<string> {
     if (change === 'add') checkNewPeer(this.host, this.index, this.host.resolve(address).port);
     return address;

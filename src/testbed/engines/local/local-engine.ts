@@ -48,6 +48,7 @@ export class LocalEngine extends SocketEngine {
       openUdpNode({
         name,
         cluster,
+        membership: false,
         peers,
         settings,
         seed,

@@ -125,7 +125,7 @@ export function buildNodeFlags(
     `-set=${formatChangedSettings(requested)}`,
     '-ready',
     `-strategy=${strategy.name}`,
-    ...(cluster === undefined ? [] : [`-cluster=${cluster}`]),
+    ...(cluster === undefined ? [] : [`-cluster=${cluster}`, '-membership=false']),
     ...(keyFile === undefined ? [] : [`-sign-key=${keyFile}`]),
     ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),

@@ -112,6 +112,10 @@ class Node:
         peers: str | Node | Sequence[str | Node] = (),
         strategy: str | None = None,
         cluster: str | None = None,
+        join: str | Node | Sequence[str | Node] = (),
+        cluster_key: str | Path | None = None,
+        membership: bool | None = None,
+        tags: Mapping[str, str] | None = None,
         data: str | Path | None = None,
         tls: Directory | None = None,
         flags: Sequence[str] = (),
@@ -126,8 +130,13 @@ class Node:
             peers: Initial peers, as nodes or gossip addresses.
             strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the path of a
                 custom strategy (docs/guides/custom-strategies.md).
-            cluster: Name of the cluster to join (docs/concepts/clusters.md). By default, the node belongs to no cluster
-                and is compatible with the EPFL course.
+            cluster: Name of the cluster to join (docs/concepts/clusters.md). Defaults to ``"default"`` with ``join``
+                or ``cluster_key``. Otherwise, the node belongs to no cluster and is compatible with the EPFL course.
+            join: Seeds through which the node joins its cluster in the background, as nodes or gossip addresses.
+            cluster_key: Path of a file from ``peerster cluster-key create``, which enables encryption.
+            membership: Whether the node keeps a member list. Defaults to True with ``join``, and in a cluster without
+                ``peers``.
+            tags: Tags that all members see in their member lists. Requires membership.
             data: Directory in which the node persists its log. By default, the log is only in memory.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
             flags: Additional command-line flags, for example ``["-antiEntropy=10"]``.
@@ -142,16 +151,21 @@ class Node:
                 await alice.send("hello")
         """
         addresses = [await _peer_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
+        seeds = [await _peer_address(seed) for seed in ([join] if isinstance(join, (str, Node)) else join)]
         options = {
             "name": name,
             "peers": ",".join(addresses) or None,
             "strategy": strategy,
             "cluster": cluster,
+            "join": ",".join(seeds) or None,
+            "cluster-key": cluster_key,
+            "membership": membership,
             "tls": None if tls is None else os.fspath(tls),
             "data": data,
         }
         command = [*find_program(program_path), "node", "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"]
         command += [f"-{flag}={value}" for flag, value in options.items() if value is not None]
+        command += [f"-tag={key}={value}" for key, value in (tags or {}).items()]
         process = await start_program([*command, *flags], default_env={"PEERSTER_STRATEGY": "tree"})
         return cls(process.ready_message["uiAddress"], process=process)
 

@@ -81,6 +81,11 @@ export class RunAttachment {
     const { settings, strategy, seed, hasStorage, cluster } = this.options;
     return {
       cluster,
+      // The run defines the links, and its other nodes do not have this node's key.
+      membership: false,
+      join: [],
+      tags: {},
+      clusterKey: undefined,
       settings: { ...settings },
       strategy,
       seed: deriveNodeRandom(new Random(seed).fork('nodes'), this.name, this.instances).next(),

@@ -1,0 +1,79 @@
+// Connects the membership protocol of a real node to its surroundings: passes on changes to the seeds in DNS, logs
+// member changes, explains why a node has not joined yet, and stops a node whose name is in use.
+
+import type { Node } from '../../core/node.js';
+import type { PeersterError } from '../../core/protocol/errors.js';
+import { escapeName } from '../../core/protocol/names.js';
+import type { NodeControl } from '../control/node-control.js';
+import { joinRefusedError } from '../control/node-control-base.js';
+import { LogThrottle } from '../logging/log-throttle.js';
+import type { DiagnosticReporter } from '../logging/logger.js';
+import { MemberLogger } from '../logging/member-logger.js';
+import { type Address, isLoopback } from './addresses/address.js';
+import type { UdpPeer } from './addresses/address-book.js';
+import type { SeedList } from './addresses/seeds.js';
+
+/** Interval between checks whether the node has joined. The first check allows for a seed that starts a little later. */
+const JOIN_CHECK_INTERVAL_MS = 5_000;
+/** Maximum number of seeds per minute whose refusals are logged. */
+const MAX_WARNED_SEEDS = 8;
+
+interface MembershipMonitorOptions {
+  readonly control: Pick<NodeControl, 'clock' | 'closing' | 'info' | 'onEvent' | 'query'>;
+  readonly seeds: SeedList;
+  /** The address that the gossip socket is bound to. */
+  readonly bound: Address;
+  readonly resolve: (address: Address) => Promise<readonly UdpPeer[]>;
+  /** Runs one step of the node, as soon as the node is running. */
+  readonly step: (act: (node: Node) => void) => void;
+  /** Stops the node. Called in the middle of a step. */
+  readonly fail: (failure: PeersterError) => void;
+  readonly report: DiagnosticReporter;
+}
+
+/** Monitors a node that runs membership, until the node closes. */
+export function monitorMembership(options: MembershipMonitorOptions): void {
+  const { control, seeds, resolve, step } = options;
+  logEvents(options);
+  if (seeds.names.length === 0) return;
+  seeds.watch({
+    resolve,
+    isAlone: () => control.query(({ neighbors }) => neighbors.length === 0),
+    onChange: () => step(({ membership }) => membership?.setSeeds(seeds.addresses, seeds.includesSelf)),
+    signal: control.closing,
+  });
+  warnUntilJoined(options);
+}
+
+function logEvents({ control, fail, report }: MembershipMonitorOptions): void {
+  const members = new MemberLogger(report);
+  const refusals = new LogThrottle(MAX_WARNED_SEEDS, () => control.clock.now());
+  control.closing.addEventListener('abort', () => members.flush(), { once: true });
+  control.onEvent(new Set(['member', 'join-refused']), (event) => {
+    if (event.kind === 'member') members.log(event.member, event.reason);
+    if (event.kind !== 'join-refused') return;
+    const error = joinRefusedError(control.info.name, event);
+    if (event.reason === 'name-in-use') fail(error);
+    else if (refusals.allows(event.address)) report('warn', error.message, { seed: escapeName(event.address) });
+  });
+}
+
+/** Warns once a minute while the node has not reached a seed. */
+function warnUntilJoined({ control, seeds, bound, report }: MembershipMonitorOptions): void {
+  const throttle = new LogThrottle(1, () => control.clock.now());
+  const timer = setInterval(() => {
+    if (control.query(({ membership }) => membership?.hasJoined)) return clearInterval(timer);
+    if (throttle.allows(''))
+      report('warn', `not ready: no seed has accepted this node yet; ${adviseOnSeeds(seeds, bound)}`, {
+        seeds: seeds.names.join(','),
+      });
+  }, JOIN_CHECK_INTERVAL_MS).unref();
+  control.closing.addEventListener('abort', () => clearInterval(timer), { once: true });
+}
+
+function adviseOnSeeds({ peers }: SeedList, bound: Address): string {
+  if (peers.length === 0) return 'the host names in -join do not resolve';
+  if (isLoopback(bound.host) && !peers.some(({ host }) => isLoopback(host)))
+    return `this node listens on a loopback address, which cannot reach other machines; start it with -gossipAddr=0.0.0.0:${bound.port}`;
+  return "check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same -cluster and -cluster-key (the seed's log reports a mismatch)";
+}
