@@ -69,9 +69,7 @@ export class AntiEntropy implements Timer {
     if (peers.sendBudgetFor(peer) < MAX_PROBE_BYTES) return;
     const lost = rumors.pickOriginsToRepair();
     const supportsPartial = peers.hasCapability(peer, Capability.bundles);
-    // Each restart in a cluster adds an entry to the vector. A fingerprint keeps the idle traffic constant.
-    const hasRestarts = rumors.epochs !== undefined && rumors.origins.length > rumors.epochs.nodeCount;
-    if (supportsPartial && (hasRestarts || !vector.fits(MAX_SMALL_VECTOR_BYTES))) this.node.reconciliation.start(peer);
+    if (supportsPartial && this.prefersFingerprint) this.node.reconciliation.start(peer);
     else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
     if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfStatusesAreLost(peer);
     if (lost.length === 0) return;
@@ -79,6 +77,15 @@ export class AntiEntropy implements Timer {
       ? vector.withEntries(lost.map(({ want }) => want))
       : fullStatusFor(this.parts, peer, lost);
     context.outbox.send(rumors.rewindToLostIds(request), peer);
+  }
+
+  /** Whether to send a fingerprint instead of the version vector, if the peer supports fingerprints. */
+  private get prefersFingerprint(): boolean {
+    const { rumors, vector } = this.parts;
+    // Each member and each restart in a cluster adds an entry to the vector. A fingerprint keeps idle traffic constant.
+    if (this.node.membership !== undefined && rumors.origins.length > 0) return true;
+    const hasRestarts = rumors.epochs !== undefined && rumors.origins.length > rumors.epochs.nodeCount;
+    return hasRestarts || !vector.fits(MAX_SMALL_VECTOR_BYTES);
   }
 
   /**
@@ -102,6 +109,8 @@ interface AntiEntropyHost {
   /** The dissemination strategy, or undefined if the node has not needed it yet. */
   readonly dissemination: Dissemination | undefined;
   readonly reconciliation: Reconciliation;
+  /** Undefined if membership is disabled. */
+  readonly membership: object | undefined;
 }
 
 /**

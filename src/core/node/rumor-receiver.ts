@@ -18,7 +18,7 @@ import type { ReceiveResult } from '../rumors/rumor-store.js';
 import { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import type { RumorSigner } from '../rumors/signatures.js';
-import { RoutingTable } from '../unicast/routing-table.js';
+import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
 import { EpochOrder } from './epoch-order.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
@@ -40,7 +40,7 @@ export class RumorReceiver {
     private readonly node: RumorReceiverHost,
     private readonly signer: RumorSigner | undefined,
   ) {
-    this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings.returnRouteTimeout);
+    this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings, node);
     this.signedRumors = signer && new RumorVerifier(signer.options.signatures, signer.chains, parts.rumors, this);
   }
 
@@ -272,6 +272,7 @@ export class RumorReceiver {
 
 /** The parts of `Node` that `RumorReceiver` uses. */
 interface RumorReceiverHost {
+  readonly membership: MemberGraph | undefined;
   readonly strategy: Dissemination;
   readonly skipOrigin: (origin: Origin, nextId: number, reason: GapReason, from: Peer) => void;
   readonly sequenceRecovery: SequenceRecovery | undefined;

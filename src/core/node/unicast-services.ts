@@ -45,12 +45,14 @@ export class UnicastServices {
   }
 
   /**
-   * Starts discovering a route to a name that a user typed. Returns false if a route exists or no neighbor can help.
-   * Otherwise, `onEnd` is called in the middle of a later step, so it must not call back into the node.
+   * Starts discovering a route to a name that a user typed. Returns false if a route exists, the name belongs to a
+   * member that has failed or left, or no neighbor can help. Otherwise, `onEnd` is called in the middle of a later
+   * step, so it must not call back into the node.
    */
   findRoute(destination: string, onEnd: () => void): boolean {
     const [resolved = destination] = this.routes.resolveDestinations([destination]);
-    return !this.isSimple && !this.router.hasRoute(resolved) && this.router.findRoute(resolved, onEnd);
+    if (this.isSimple || this.routes.hasDeparted(resolved)) return false;
+    return !this.router.hasRoute(resolved) && this.router.findRoute(resolved, onEnd);
   }
 
   /**

@@ -298,6 +298,7 @@ export const SETTING_DEFINITIONS = {
     description:
       'Initial hop limit for private messages, data requests, data replies and search replies. ' +
       'The value must be at least the length of the longest route. ' +
+      'With membership, a node raises it to the number of live members, up to 255. ' +
       'Higher values let packets circulate for longer in a routing loop.',
     default: 10,
     min: 1,

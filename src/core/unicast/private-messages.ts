@@ -6,6 +6,7 @@ import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
+import type { MemberState } from '../protocol/member.js';
 import { type PrivateMessage, privateMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -14,6 +15,8 @@ import type { MessageLog } from '../rumors/log.js';
 interface MessageRouter extends PacketRouter {
   /** Returns whether a route to `destination` is known. */
   hasRoute(destination: string): boolean;
+  /** Returns the state of a member, or undefined if `destination` is not a member. */
+  memberStateOf(destination: string): MemberState | undefined;
 }
 
 /** Sends and receives the private messages of one node. */
@@ -28,13 +31,18 @@ export class PrivateMessenger {
     private readonly log: MessageLog,
   ) {}
 
-  /** Sends a private message and returns its log position. Throws NO_ROUTE if no route to the destination is known. */
+  /**
+   * Sends a private message and returns its log position. Throws NO_ROUTE if no route to the destination is known, or
+   * if the destination is a member that has failed or left.
+   */
   send(text: string, destination: string): number {
     const { outbox, name, random } = this.context;
     if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination });
     this.idRandom ??= random.fork('private');
     const id = 1 + this.idRandom.below(MAX_ID);
-    if (!this.router.hasRoute(destination)) throw noRoute(destination, name);
+    const state = this.router.memberStateOf(destination);
+    if (state === 'failed' || state === 'left' || !this.router.hasRoute(destination))
+      throw noRoute(destination, name, state);
     // Append to the log first, so that the packet is held back until the entry has been persisted.
     const position = this.record(name, text, destination, undefined);
     this.router.send(privateMessage(name, id, text, destination, this.settings.hopLimit));
@@ -69,7 +77,19 @@ export class PrivateMessenger {
 /** Upper bound of the random private message IDs. An ID only has to differ from recent IDs, even across a restart. */
 const MAX_ID = 2 ** 32 - 1;
 
-function noRoute(destination: string, ownName: string): PeersterError {
+/** Why there is no route to a member, by its state. */
+const MEMBER_REASONS: Readonly<Record<MemberState, string>> = {
+  alive: 'the member has just become unreachable; retry in a few seconds',
+  failed: 'the member has failed; retry when it is alive again',
+  left: 'the member has left the cluster; retry after it has rejoined',
+};
+
+function noRoute(destination: string, ownName: string, state: MemberState | undefined): PeersterError {
+  if (state !== undefined && destination !== ownName)
+    return new PeersterError('NO_ROUTE', `no route to "${destination}": ${MEMBER_REASONS[state]}`, {
+      destination,
+      memberState: state,
+    });
   const reason =
     destination === ownName
       ? 'the destination is this node'

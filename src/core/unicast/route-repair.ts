@@ -26,6 +26,7 @@ import { setBounded } from '../collections.js';
 import type { PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason, RouteRepairStep } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
+import type { MemberState } from '../protocol/member.js';
 import { Capability, type RouteAck, RouteOutcome, routeAck, type UnicastPacket } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
 import type { Random } from '../protocol/random.js';
@@ -110,6 +111,10 @@ export class RouteRepair implements PacketRouter, Timer {
     return this.routes.nextHop(destination) !== undefined;
   }
 
+  memberStateOf(destination: string): MemberState | undefined {
+    return this.routes.memberStateOf(destination);
+  }
+
   /** Discovers a route and then calls `onEnd`, whatever the result. Returns false if discovery cannot start. */
   findRoute(destination: string, onEnd: () => void): boolean {
     const discovery = this.discover(destination, 'no-route', true);
@@ -119,7 +124,9 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Sends a packet that this node created. Returns `NO_PEER` if the packet is held until a route is found. */
   send(packet: UnicastPacket): Peer | DropReason {
-    if (packet.kind !== 'dataRequest' || this.hasRoute(packet.destination)) return this.originate(packet, undefined);
+    const { hopLimit } = this.routes;
+    if (packet.kind !== 'dataRequest' || this.hasRoute(packet.destination))
+      return this.originate(hopLimit > this.parts.settings.hopLimit ? { ...packet, hopLimit } : packet, undefined);
     // The download keeps the request in its own queue, and also looks for the source by searching.
     this.discover(packet.destination, 'no-route', true);
     return 'no-route';
@@ -137,6 +144,8 @@ export class RouteRepair implements PacketRouter, Timer {
     // A packet in this node's name would be mistaken for a request from its user and bypass the amplification limit.
     if (isOwn && nextHop !== undefined && peers.isUnvalidated(nextHop)) return 'duplicate';
     if (route?.ackId) return this.relay(packet, route.ackId, path, from, nextHop);
+    // Two members whose views differ may each route through the other. Do not let a packet bounce between them.
+    if (nextHop === from && isData(packet) && this.memberStateOf(packet.destination) !== undefined) return 'loop';
     const hasHolder = route !== undefined || (isData(packet) && this.supportsRepair(from));
     const mayHold = !hasHolder && !isOwn && !peers.isUnvalidated(from) && packet.hopLimit > 0;
     return dropReasonOf(mayHold ? this.originate(packet, from) : this.router.send(packet, nextHop, 0, path));
@@ -325,7 +334,9 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Sends a held packet again after a discovery, or gives up if another attempt cannot succeed. */
   private resume(held: HeldPacket, isRepaired: boolean): void {
-    const mayBeTransient = held.failure === 'no-ack' || held.failure === 'no-route';
+    // A loop in the member graph ends as soon as the members' views agree.
+    const isMember = this.memberStateOf(held.packet.destination) !== undefined;
+    const mayBeTransient = isMember || held.failure === 'no-ack' || held.failure === 'no-route';
     if ((isRepaired || mayBeTransient) && this.hasRoute(held.packet.destination)) this.transmit(held);
     else this.giveUp(held);
   }
@@ -359,7 +370,7 @@ export class RouteRepair implements PacketRouter, Timer {
     discovery.deadline = context.now + Math.ceil((ROUND_TIMEOUTS[discovery.round] as number) * settings.ackTimeout);
     this.parts.context.timers.armBy(this, discovery.deadline);
     const path = this.newId();
-    const hopLimit = discovery.round === 0 ? Math.min(FIRST_ROUND_HOPS, settings.hopLimit) : settings.hopLimit;
+    const hopLimit = discovery.round === 0 ? Math.min(FIRST_ROUND_HOPS, settings.hopLimit) : this.routes.hopLimit;
     this.discovery.request(path, destination, hopLimit, (nextHop) => this.onFound(destination, nextHop, path));
   }
 

@@ -6,6 +6,9 @@
 // reach nodes that have never published. A route that route repair has discovered takes precedence over both, until a
 // newer rumor arrives.
 //
+// With membership, the route to a member is a shortest path in the member graph, and rumors and return routes serve
+// only the other nodes. A discovered route to a member bridges the time until the graph reflects a change.
+//
 // Invariants:
 // 1. A route that was learned from a rumor is replaced only by a newer rumor, or after it has failed.
 // 2. The table has no route to the node itself.
@@ -18,8 +21,10 @@ import { setBounded } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
+import type { Member, MemberState } from '../protocol/member.js';
 import { findEquivalentName } from '../protocol/names.js';
 import type { Rumor } from '../protocol/packet.js';
+import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 
 /** The route to one destination. `Origin` implements this interface, so routes need no separate objects. */
@@ -49,10 +54,25 @@ interface NeighborSet {
   currentAddress(peer: Peer): Peer;
 }
 
+/** The part of `Membership` that routing uses. */
+export interface MemberGraph {
+  list(): readonly Member[];
+  find(name: string): Member | undefined;
+  count(state: MemberState): number;
+  nextHopTo(name: string): Peer | undefined;
+}
+
+interface DiscoveredRoute {
+  readonly nextHop: Peer;
+  readonly path: number;
+  /** Time of the discovery, in monotonic milliseconds. */
+  readonly foundAt: number;
+}
+
 export interface Route {
   readonly destination: string;
   readonly nextHop: Peer;
-  /** ID of the rumor that established the route, or 0 if the route was learned from another kind of packet. */
+  /** ID of the rumor that established the route, or 0 if the route has another source. */
   readonly id: number;
 }
 
@@ -60,18 +80,30 @@ export interface Route {
 export class RoutingTable {
   private returnRoutes: ReturnRoutes | undefined;
   /** The routes that route repair has discovered, by destination. */
-  private discovered: Map<string, { readonly nextHop: Peer; readonly path: number }> | undefined;
+  private discovered: Map<string, DiscoveredRoute> | undefined;
 
-  /**
-   * @param returnRouteTimeoutMs Idle time after which a route that was learned from packets other than rumors may move
-   *   to another neighbor, in milliseconds.
-   */
   constructor(
     private readonly context: Context,
     private readonly entries: RoutingEntries,
     private readonly neighbors: NeighborSet,
-    private readonly returnRouteTimeoutMs: number,
+    private readonly settings: Settings,
+    private readonly node: { readonly membership: MemberGraph | undefined },
   ) {}
+
+  /** Initial hop limit of this node's packets. With membership, it covers a path through all live members. */
+  get hopLimit(): number {
+    return Math.max(this.settings.hopLimit, Math.min(this.node.membership?.count('alive') ?? 0, LIMITS.hops));
+  }
+
+  /** Returns the state of a member, or undefined if the destination is not a member or membership is disabled. */
+  memberStateOf(destination: string): MemberState | undefined {
+    return this.node.membership?.find(destination)?.state;
+  }
+
+  /** Returns whether the destination is a member that has failed or left. */
+  hasDeparted(destination: string): boolean {
+    return (this.memberStateOf(destination) ?? 'alive') !== 'alive';
+  }
 
   /**
    * Updates the route from an accepted rumor. Do not call this method for buffered rumors, because a forged ID far in
@@ -97,14 +129,14 @@ export class RoutingTable {
    */
   learnReturnRoute(origin: string, from: Peer): void {
     if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
-    this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.returnRouteTimeoutMs);
+    this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.settings.returnRouteTimeout);
     this.returnRoutes.learn(origin, from, this.context.now);
   }
 
   /** Records the first hop and the ID of a path that route repair has discovered. */
   learnDiscovered(destination: string, nextHop: Peer, path: number): void {
     this.discovered ??= new Map();
-    setBounded(this.discovered, destination, { nextHop, path }, LIMITS.routePaths);
+    setBounded(this.discovered, destination, { nextHop, path, foundAt: this.context.now }, LIMITS.routePaths);
   }
 
   forgetDiscovered(destination: string): void {
@@ -114,12 +146,19 @@ export class RoutingTable {
   /** Returns the ID of the discovered path that starts at `nextHop(destination)`, or 0 if there is none. */
   pathTo(destination: string): number {
     const route = this.discovered?.get(destination);
-    return route !== undefined && this.neighbors.has(route.nextHop) ? route.path : 0;
+    if (route === undefined || !this.neighbors.has(route.nextHop)) return 0;
+    const member = this.node.membership?.find(destination);
+    if (member === undefined) return route.path;
+    // The member graph reflects any change within the detection time.
+    const isRecent = this.context.now - route.foundAt <= this.settings.linkTimeout + this.settings.failureDelay;
+    return isRecent && route.foundAt >= member.changedAt ? route.path : 0;
   }
 
   /** Returns the next hop, or undefined if no route is known or the next hop is no longer a neighbor. */
   nextHop(destination: string): Peer | undefined {
     if (this.pathTo(destination) !== 0) return this.discovered?.get(destination)?.nextHop;
+    // Routes from rumors go stale whenever members change neighbors, and could form loops with the graph's routes.
+    if (this.memberStateOf(destination) !== undefined) return this.node.membership?.nextHopTo(destination);
     const learned = this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
     return learned && this.neighbors.currentAddress(learned);
   }
@@ -129,23 +168,25 @@ export class RoutingTable {
    * Unicode normalization, if there is exactly one.
    */
   resolveDestinations(names: readonly string[]): string[] {
-    const known = () => this.list().map(({ destination }) => destination);
+    const known = () => [...new Set([...this.list().map(({ destination }) => destination), ...this.memberNames])];
     return names.map((name) => (this.nextHop(name) === undefined ? (findEquivalentName(name, known()) ?? name) : name));
   }
 
   /**
-   * Returns the routes learned from rumors, followed by those learned from other packets. Each group is in order of
-   * first appearance.
+   * Returns the routes learned from rumors, then the routes to members, and then those learned from other packets.
+   * Members are in order of name, and the other groups in order of first appearance.
    */
   list(): readonly Route[] {
     const routes: Route[] = [];
-    const isByRumor = (name: string) => this.pathTo(name) === 0 && this.nextHopByRumor(name) !== undefined;
+    const isByRumor = (name: string) =>
+      this.memberStateOf(name) === undefined && this.pathTo(name) === 0 && this.nextHopByRumor(name) !== undefined;
     for (const entry of this.entries.origins) {
       const name = nodeNameOf(entry.name);
       if (this.entries.findLatest(name) === entry && isByRumor(name))
         routes.push({ destination: name, nextHop: this.nextHop(name) as Peer, id: Math.ceil(entry.freshness / 2) });
     }
     for (const destination of new Set([
+      ...this.memberNames,
       ...(this.returnRoutes?.destinations ?? []),
       ...(this.discovered?.keys() ?? []),
     ])) {
@@ -153,6 +194,10 @@ export class RoutingTable {
       if (nextHop !== undefined && !isByRumor(destination)) routes.push({ destination, nextHop, id: 0 });
     }
     return routes;
+  }
+
+  private get memberNames(): readonly string[] {
+    return this.node.membership?.list().map(({ name }) => name) ?? [];
   }
 
   private nextHopByRumor(destination: string): Peer | undefined {

@@ -251,7 +251,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     };
     this.current = index;
     if (isMonitored) node.counters ??= new PacketCounters();
-    this.invariants?.allowHops(settings.hopLimit);
+    this.invariants?.allowHops(Math.max(settings.hopLimit, options.membership === undefined ? 0 : LIMITS.hops));
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
     // Files survive a restart only on a node with a disk, and must then be served before their first local use.

@@ -186,7 +186,7 @@ function createDiagnoser(hosted: HostedNetwork, call: CallContext): UnicastDiagn
   };
   const obstacles = new DeliveryObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
   const hopLimitOf = (node: number) =>
-    (engine.control(node)?.query((core) => core.settings) ?? hosted.settings).hopLimit;
+    engine.control(node)?.query(({ routes }) => routes.hopLimit) ?? hosted.settings.hopLimit;
   return new UnicastDiagnoser(engine, tracer, obstacles, findFile, hopLimitOf);
 }
 
