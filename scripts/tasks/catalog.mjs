@@ -37,6 +37,13 @@ const CHECKS = {
     usage: '[--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|cluster-faults]',
     script: 'scripts/verify/simulation.mjs',
   },
+  membership: {
+    summary: 'Checks failure detection, healing and idle traffic in emulated clusters of up to 1,000 members.',
+    duration: '1 hour',
+    requires: '4 GiB of memory per job',
+    usage: '[--seeds=N | --seed=N] [--encryption=both|on|off] [--jobs=N] [SCENARIO]...',
+    script: 'scripts/verify/membership.mjs',
+  },
   engines: {
     summary: 'Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.',
     duration: 'minutes',
