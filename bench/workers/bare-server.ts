@@ -43,6 +43,7 @@ function response(index: number): WatchRumorsResponse {
     acceptTime: { seconds: 1_800_000_000n, nanos: index },
     offset: BigInt(index + 1),
     destination: '',
+    topic: '',
     resumeToken: createResumeToken(index + 1),
     node: '',
     gap: undefined,

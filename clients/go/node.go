@@ -190,6 +190,19 @@ func (n *Node) Send(ctx context.Context, text string) (*pb.SendMessageResponse, 
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text})
 }
 
+// Publish publishes data (1 to 8,192 arbitrary bytes) as a binary rumor under topic, which may be empty. Readers find
+// the payload in the Data field of the message, and select a topic with the Topic field of [pb.MessageFilter]. To
+// publish text under a topic, use [Node.SendMessage].
+//
+// Publish fails with reason INVALID_STATE if the node is not in a cluster, and with INVALID_REQUEST unless the topic
+// consists of at most 255 ASCII letters, digits and "._-/:". It fails like [Node.Send] if data is empty or too long.
+func (n *Node) Publish(ctx context.Context, topic string, data []byte) (*pb.SendMessageResponse, error) {
+	if data == nil {
+		data = []byte{} // A nil slice would leave the field unset and make this a text message.
+	}
+	return n.SendMessage(ctx, &pb.SendMessageRequest{Topic: topic, Data: data})
+}
+
 // SendPrivate sends text to the node named destination. It does not wait for delivery, and the message can be lost.
 //
 // SendPrivate fails with reason NO_ROUTE if this node cannot find a route to the destination.
@@ -197,7 +210,8 @@ func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.S
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text, Destination: destination})
 }
 
-// SendMessage is the general form of [Node.Send] and [Node.SendPrivate]. Set RequestId to make retries idempotent.
+// SendMessage is the general form of [Node.Send], [Node.Publish] and [Node.SendPrivate]. Set RequestId to make retries
+// idempotent.
 //
 // If MinReplicas is set, the call returns after that many nodes, including this node, have stored the message. It fails
 // with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too long.
@@ -218,7 +232,7 @@ func (n *Node) SendBatch(ctx context.Context, texts []string) (*pb.BatchSendMess
 }
 
 // BatchSendMessages is the general form of [Node.SendBatch]. RequestId and MinReplicas work as in [Node.SendMessage]
-// and apply to the batch as a whole.
+// and apply to the batch as a whole, as does Topic. For binary payloads, set Data instead of Texts.
 func (n *Node) BatchSendMessages(ctx context.Context, request *pb.BatchSendMessagesRequest) (*pb.BatchSendMessagesResponse, error) {
 	sent, err := n.RPC.BatchSendMessages(n.OutgoingContext(ctx), request)
 	return sent, wrap(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peerster/peerster/clients/go"
 	"github.com/peerster/peerster/clients/go/peerstertest"
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
 func testContext(t *testing.T) context.Context {
@@ -25,6 +26,21 @@ func TestStartNodeDefaultsToTreeStrategy(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	peerstertest.StartNode(t, "alice", "-strategy=mongering", "-set=coin=0.3")
+}
+
+func TestPublishSendsBytesUnderTopic(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	node := peerstertest.StartNode(t, "alice", "-cluster=red")
+	must(node.Send(ctx, "other"))(t)
+	must(node.Publish(ctx, "raw", []byte{0xff, 0}))(t)
+	var payloads []string
+	for message, err := range node.Messages(ctx, &pb.MessageFilter{Topic: "raw"}) {
+		payloads = append(payloads, string(must(message, err)(t).GetData()))
+	}
+	if len(payloads) != 1 || payloads[0] != "\xff\x00" {
+		t.Fatalf("got %q, want only the binary payload", payloads)
+	}
 }
 
 func TestSendBatchPublishesAllMessagesOrNone(t *testing.T) {

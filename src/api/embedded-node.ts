@@ -7,9 +7,11 @@ import type { VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
+import { createContent, toPublicContent } from '../core/protocol/content.js';
 import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
+import { checkPrivateContent, validateAttributes } from '../core/protocol/validation.js';
 import { gapOf, type LogEntry, type LogEntryKind, type MessageLog, type SkippedRange } from '../core/rumors/log.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
@@ -58,12 +60,16 @@ export interface EmbeddedNodeOptions
 export interface EmbeddedSendOptions {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly to?: string | undefined;
+  /** Topic of the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster. Default: no topic. */
+  readonly topic?: string | undefined;
 }
 
 /** Options for {@link EmbeddedNode.watch}. */
 export interface EmbeddedWatchOptions {
   /** Start of the watch: the next new message, the oldest message, or a message's offset. Default: `now`. */
   readonly from?: 'now' | 'beginning' | number | undefined;
+  /** Yields only the rumors with this topic, and gaps, which may hide such rumors. Requires a cluster. */
+  readonly topic?: string | undefined;
   /** Ends the watch without an error. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -96,8 +102,12 @@ export interface Message {
   readonly epoch: string | undefined;
   /** The origin's sequential ID, starting at 1. Zero for simple and private messages. The last ID of a gap. */
   readonly id: number;
-  /** The payload. Empty for a gap. */
+  /** The payload of a text message. Empty for a binary message and for a gap. */
   readonly text: string;
+  /** The payload of a binary message. Undefined for other entries. */
+  readonly data: Uint8Array | undefined;
+  /** The topic of the message. Undefined if it has none. */
+  readonly topic: string | undefined;
   /** The rumors of `origin` that the node has skipped and will never deliver. Set only if `kind` is `gap`. */
   readonly gap: SkippedRange | undefined;
   /** Name of the destination node of a private message. Undefined for other kinds. */
@@ -204,15 +214,19 @@ export class EmbeddedNode implements AsyncDisposable {
    * Publishes a rumor to all nodes, or sends a private message if `to` is set. Resolves when this node has accepted the
    * message and, if the node has a data directory, persisted it.
    *
-   * @param text - The payload: 1 to 8,192 bytes of UTF-8.
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and cannot be sent privately.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.
+   *   For a topic or bytes, also `INVALID_REQUEST`, or `INVALID_STATE` outside a cluster.
    */
-  send(text: string, { to }: EmbeddedSendOptions = {}): Promise<Message> {
+  send(payload: string | Uint8Array, { to, topic }: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
+      const content = createContent(payload, topic);
+      const { text } = content;
+      if (to !== undefined) checkPrivateContent(content);
       await this.udp.ready();
       if (to !== undefined) await awaitRoute(this.udp, { text, destination: to });
       const { entry, position } = this.udp.command((node) =>
-        to === undefined ? node.publish(text) : node.services.sendPrivate(text, to),
+        to === undefined ? node.publish(content) : node.services.sendPrivate(text, to),
       );
       await this.udp.storage?.saved();
       return this.toMessage(entry, position);
@@ -238,10 +252,11 @@ export class EmbeddedNode implements AsyncDisposable {
    *
    * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node discards messages before the caller reads them.
    */
-  watch({ from = 'now', signal }: EmbeddedWatchOptions = {}): AsyncGenerator<Message, void> {
-    const log = this.udp.query((node) => node.log);
+  watch({ from = 'now', topic = '', signal }: EmbeddedWatchOptions = {}): AsyncGenerator<Message, void> {
+    const { log, cluster } = this.udp.query((node) => node);
+    if (topic !== '') withPublicErrors(() => validateAttributes(createContent('', topic), cluster !== undefined));
     const start = from === 'now' ? log.end : from === 'beginning' ? log.oldest : from - 1;
-    return this.follow(log, start, signal);
+    return this.follow(log, start, topic || undefined, signal);
   }
 
   /** Returns the routing table, which has the next hop for each known destination. */
@@ -405,14 +420,16 @@ export class EmbeddedNode implements AsyncDisposable {
   private async *follow(
     log: MessageLog,
     start: number,
+    topic: string | undefined,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Message, void> {
     const waiter = this.notifier.register(signal);
     try {
       for (let position = start; signal?.aborted !== true; ) {
         if (position < log.end) {
-          const message = this.messageAt(log, position++);
-          if (message !== undefined) yield message;
+          if (position >= log.oldest) position = log.seek(position, { topic });
+          const message = position < log.end ? this.messageAt(log, position++) : undefined;
+          if (message !== undefined && (topic === undefined || message.topic === topic || message.gap)) yield message;
         } else if (this.closing.aborted) return;
         else await waiter.wait();
       }
@@ -428,7 +445,8 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   private toMessage(entry: LogEntry, position: number): Message {
-    const { kind, origin, id, text, destination, receivedFrom, at } = entry;
+    const { kind, origin, id, destination, receivedFrom, at } = entry;
+    const { text, data, topic } = toPublicContent(entry);
     const gap = gapOf(entry);
     return {
       offset: position + 1,
@@ -437,6 +455,8 @@ export class EmbeddedNode implements AsyncDisposable {
       epoch: epochOf(origin) || undefined,
       id,
       text: gap === undefined ? text : '',
+      data,
+      topic: topic || undefined,
       gap,
       destination,
       receivedFrom: receivedFrom && formatAddress(receivedFrom),

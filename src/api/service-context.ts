@@ -45,6 +45,10 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     return this.control.info.incarnation;
   }
 
+  get isInCluster(): boolean {
+    return this.control.query((node) => node.cluster !== undefined);
+  }
+
   /** Returns the resume token for a client that has read all entries before `position`. */
   readonly resumeTokenAt = (position: number): string => encodeResumeToken(this.log, this.incarnation, position);
 

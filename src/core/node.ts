@@ -32,6 +32,7 @@ import { RumorReceiver } from './node/rumor-receiver.js';
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
 import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
+import type { Content, ContentAttributes } from './protocol/content.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
 import { drawEpoch, epochOf, joinOrigin, validateClusterNodeName } from './protocol/epoch.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
@@ -56,7 +57,7 @@ import {
 import type { Random } from './protocol/random.js';
 import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
-import { hasValidEpochs, validateMessageText, validatePacket } from './protocol/validation.js';
+import { hasValidEpochs, validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
 import { EpochIndex } from './rumors/epoch-index.js';
 import type {
@@ -318,17 +319,22 @@ export class Node {
   /**
    * Publishes a message to all nodes. Call this method only when `isSettled` is true.
    *
+   * @param message A text, or the result of `createContent`.
    * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
    * @returns The new log entry and its position.
-   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, or DISK_FAILED if the disk is full.
+   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, DISK_FAILED if the disk is full,
+   *   INVALID_REQUEST for an invalid topic, or INVALID_STATE for a topic or a binary payload outside a cluster.
    */
-  publish(text: string, request?: PublishedRequest): PositionedEntry {
-    validateMessageText(text);
+  publish(message: string | Content, request?: PublishedRequest): PositionedEntry {
+    const content = typeof message === 'string' ? { text: message } : message;
+    const { text } = content;
+    validateAttributes(content, this.cluster !== undefined);
+    validatePayload(content);
     this.log.checkDiskSpace();
     const { outbox } = this.parts;
-    if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination: undefined });
+    if (outbox.wants('client')) outbox.emit({ kind: 'client', ...content, destination: undefined });
     if (this.simpleMode !== undefined) return this.entryAt(this.simpleMode.publish(text));
-    return this.entryAt(this.issue(text, request));
+    return this.entryAt(this.issue(text, request, content.cluster));
   }
 
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
@@ -471,10 +477,10 @@ export class Node {
   }
 
   /** Creates this node's next rumor and starts disseminating it. Returns its position in the log. */
-  private issue(text: string, request?: PublishedRequest): number {
+  private issue(text: string, request?: PublishedRequest, attributes?: ContentAttributes): number {
     // Verify the pending rumors first. Some may come from a previous run of this node and would change the next ID.
     this.checkSignatures();
-    const cluster = this.parts.clusterFieldsFor(text, request);
+    const cluster = this.parts.clusterFieldsFor(text, request, attributes);
     const { rumor, position } = this.parts.rumors.issue(text, this.signer, cluster);
     this.sequenceRecovery?.onIssued(rumor.id);
     this.delivery.onAccepted();
@@ -885,7 +891,11 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   /** Returns the cluster fields of this node's next rumor, or undefined outside a cluster. */
-  clusterFieldsFor(text: string, request: PublishedRequest | undefined): ClusterFields | undefined {
+  clusterFieldsFor(
+    text: string,
+    request: PublishedRequest | undefined,
+    attributes: ContentAttributes | undefined,
+  ): ClusterFields | undefined {
     const { identity } = this;
     if (identity === undefined) return undefined;
     const previous = text === '' ? undefined : this.takePreviousEpoch(identity);
@@ -894,6 +904,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
       requestId: request?.requestId ?? '',
       requestIndex: request?.index ?? 0,
       previous,
+      ...attributes,
     };
   }
 

@@ -13,6 +13,7 @@
 // one scratch buffer, which is safe because the codec is synchronous.
 
 import { bytesEqual } from '../core/hashing/hash.js';
+import { toByteString } from '../core/protocol/content.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import {
@@ -52,6 +53,7 @@ import {
   textFieldSize,
   uintFieldSize,
   WireType,
+  writeByteStringField,
   writeTextField,
   writeUintField,
 } from './protobuf.js';
@@ -277,6 +279,8 @@ export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
 const RUMOR_ORIGIN = 0x0a;
 const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
+/** The two-byte tag of field 23. Without cluster fields, the field is unknown, as it is to course nodes. */
+const RUMOR_DATA = 0xba;
 const RUMOR_KNOWN = 0b1110 | (0b111_1111 << 16);
 /**
  * The two-byte tags of the signature fields. rumor-signatures.ts parses these fields if the node verifies signatures.
@@ -303,6 +307,7 @@ function readRumor(reader: ProtobufReader): Rumor {
   let id = 0;
   let text = '';
   let cluster: ClusterFields | undefined;
+  let data: Uint8Array | undefined;
   let order = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
@@ -311,7 +316,13 @@ function readRumor(reader: ProtobufReader): Rumor {
     else if (tag === RUMOR_ID) id = reader.uint32();
     else if (tag === RUMOR_TEXT) text = reader.text();
     else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
+    else if (tag === RUMOR_DATA) data = reader.view();
     else skipSignatureField(reader, tag);
+  }
+  if (data !== undefined && cluster !== undefined) {
+    if (text !== '' || data.length === 0) reader.fail();
+    text = toByteString(data);
+    cluster = { ...cluster, isBinary: true };
   }
   const read = rumor(origin, id, text, undefined, cluster);
   if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return read;
@@ -342,7 +353,11 @@ function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
 
 export function rumorSize(message: Rumor): number {
   if (message.raw !== undefined) return message.raw.length;
-  const size = textFieldSize(message.origin) + uintFieldSize(message.id) + textFieldSize(message.text);
+  const payloadSize =
+    message.cluster?.isBinary === true
+      ? textFieldSize('') + 1 + bytesFieldSize(message.text.length)
+      : textFieldSize(message.text);
+  const size = textFieldSize(message.origin) + uintFieldSize(message.id) + payloadSize;
   return message.cluster === undefined ? size : size + clusterFieldsSize(message.cluster);
 }
 
@@ -353,8 +368,11 @@ export function writeRumor(message: Rumor, target: Uint8Array, offset: number): 
   }
   let end = writeTextField(target, offset, RUMOR_ORIGIN, message.origin);
   end = writeUintField(target, end, RUMOR_ID, message.id);
-  end = writeTextField(target, end, RUMOR_TEXT, message.text);
-  return message.cluster === undefined ? end : writeClusterFields(target, end, message.cluster);
+  const { text, cluster } = message;
+  const isBinary = cluster?.isBinary === true;
+  end = writeTextField(target, end, RUMOR_TEXT, isBinary ? '' : text);
+  if (cluster !== undefined) end = writeClusterFields(target, end, cluster);
+  return isBinary ? writeByteStringField(target, end, RUMOR_DATA, text) : end;
 }
 
 /**

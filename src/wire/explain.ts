@@ -95,6 +95,7 @@ function dispositionOf(
 }
 
 const VALIDATION_MESSAGES: Partial<Record<DropReason, string>> = {
+  malformed: `a topic requires a payload and must consist of at most ${LIMITS.topicLength} ASCII letters, digits and "._-/:"`,
   'bad-id': `rumor IDs must be between 1 and ${LIMITS.maxRumorId}`,
   oversize: `a strategy message must be at most ${LIMITS.strategyMessageBytes} bytes long`,
   'bad-name': `a name must be 1 to ${LIMITS.nameBytes} bytes long`,
@@ -109,7 +110,8 @@ function describeDecodeError(
   const messages = fields.filter((field) => 'message' in field.value).map((field) => field.name);
   if (reason === 'oversize')
     return `the packet size of ${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
-  if (reason === 'malformed') return parseError;
+  if (reason === 'malformed')
+    return parseError || 'a rumor with a data field must have a non-empty binary payload and no text';
   if (reason === 'bad-fragment')
     return `a fragment must have an index below its count, a count of at most ${MAX_FRAGMENTS}, and ${FRAGMENT_DATA_BYTES} bytes of data, or fewer in the last fragment`;
   if (reason === 'bad-status') return 'a Status must not specify both a range and a list of origins';

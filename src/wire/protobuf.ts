@@ -145,7 +145,8 @@ export class ProtobufReader {
     return this.fail();
   }
 
-  private fail(): number {
+  /** Marks the input as malformed and stops reading. Returns 0 as a placeholder value. */
+  fail(): number {
     this.malformed = true;
     this.offset = this.end;
     return 0;
@@ -191,6 +192,13 @@ export function textFieldSize(text: string): number {
 export function writeBytesField(target: Uint8Array, offset: number, tag: number, bytes: Uint8Array): number {
   const body = writeVarint(target, writeVarint(target, offset, tag), bytes.length);
   target.set(bytes, body);
+  return body + bytes.length;
+}
+
+/** Writes a bytes field from a string that has one character per byte (see src/core/protocol/content.ts). */
+export function writeByteStringField(target: Uint8Array, offset: number, tag: number, bytes: string): number {
+  const body = writeVarint(target, writeVarint(target, offset, tag), bytes.length);
+  for (let i = 0; i < bytes.length; i++) target[body + i] = bytes.charCodeAt(i);
   return body + bytes.length;
 }
 

@@ -173,7 +173,7 @@ export class FakeControl implements NodeControl {
       listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,
-      publish: (text) => this.publish(text),
+      publish: (message) => this.publish(typeof message === 'string' ? message : message.text),
       vector: () => [...this.nextIds].map(([identifier, nextId]) => ({ identifier, nextId })),
       nextId: (origin) => this.nextIds.get(origin) ?? 1,
       addPeer: (peer) => this.insertPeer(peer),

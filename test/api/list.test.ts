@@ -39,6 +39,7 @@ test('ListMessages returns every field of a message', async () => {
     origin: 'bob',
     id: 1,
     text: 'from afar',
+    topic: '',
     receivedFrom: '[::1]:5001',
     acceptTime: { seconds: 1_700_000_000n, nanos: 251_000_000 },
     offset: 1n,
@@ -213,6 +214,8 @@ test("ListMessages can continue from a message's resume token in either directio
   expect(await after({})).toEqual(['last']);
   expect(await after({ newestFirst: true })).toEqual(['text 2', 'text 1', 'text 0']);
   expect(
-    await after({ filter: { origin: 'absent', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '' } }),
+    await after({
+      filter: { origin: 'absent', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '', topic: '' },
+    }),
   ).toEqual([]);
 });

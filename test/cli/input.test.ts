@@ -40,6 +40,20 @@ describe('reading from standard input', () => {
     expect((await run(['messages', ...to])).stdout).toContain(`${origin}  2`);
   });
 
+  test('send publishes standard input unchanged with --file, and messages prints it safely or without loss', async () => {
+    const to = ['--network', 'topics'];
+    const payload = Buffer.from([0xff, 0xfe, 0, 0x1b, 0x0a]);
+    await run(['network', 'create', '-', ...to], Buffer.from(`${PAIR}cluster: prod\n`));
+    expect((await run(['send', '--file', '-', '--topic', 'raw', ...to], payload)).status).toBe(0);
+    await run(['send', '--lines', '-', '--topic', 'lines', ...to], Buffer.from('one\n'));
+    expect((await run(['messages', ...to])).stdout).toMatch(/raw +\[binary, 5 bytes: fffe001b0a\]\n.*lines +one\n$/);
+    const { stdout } = await run(['messages', '--topic', 'raw', '--json', ...to]);
+    expect(JSON.parse(stdout)).toMatchObject({ topic: 'raw', data: payload.toString('base64') });
+    expect((await run(['send', '--file', '-', ...to], Buffer.alloc(8_193))).stderr).toContain('too long for a message');
+    expect((await run(['send', '--topic', '', 'x', ...to])).status).toBe(2);
+    await run(['network', 'delete', ...to]);
+  });
+
   test.each([
     ['UTF-8', Buffer.from('grüezi\nmitenand\n')],
     ['UTF-16', utf16('grüezi\r\nmitenand\r\n')],

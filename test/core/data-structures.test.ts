@@ -38,13 +38,22 @@ describe('Log', () => {
           log.append({ ...rumorEntry('Ann', id, 'x'), kind: isPrivate ? 'private' : 'rumor' }),
         );
         const found: number[] = [];
-        for (let at = log.seek(log.oldest, 'private'); at < log.end; at = log.seek(at + 1, 'private')) found.push(at);
+        for (
+          let at = log.seek(log.oldest, { kind: 'private' });
+          at < log.end;
+          at = log.seek(at + 1, { kind: 'private' })
+        )
+          found.push(at);
         expect(found).toEqual(kinds.flatMap((isPrivate, at) => (isPrivate && at >= log.oldest ? [at] : [])));
         const backward: number[] = [];
-        for (let at = log.seekBack(log.end - 1, 'private'); at >= log.oldest; at = log.seekBack(at - 1, 'private'))
+        for (
+          let at = log.seekBack(log.end - 1, { kind: 'private' });
+          at >= log.oldest;
+          at = log.seekBack(at - 1, { kind: 'private' })
+        )
           backward.push(at);
         expect(backward).toEqual(found.toReversed());
-        expect(log.seek(log.oldest, 'rumor')).toBe(log.oldest);
+        expect(log.seek(log.oldest, { kind: 'rumor' })).toBe(log.oldest);
       }),
     );
   });

@@ -195,7 +195,7 @@ describe('restored logs', () => {
     const evicted: number[] = [];
     const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => evicted.push(id) });
     log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
-    expect([log.oldest, log.next, log.at(11).text, log.seek(0, 'private')]).toEqual([11, 14, 'to Bob', 11]);
+    expect([log.oldest, log.next, log.at(11).text, log.seek(0, { kind: 'private' })]).toEqual([11, 14, 'to Bob', 11]);
     for (let id = 5; id <= 8; id++) log.append(entry(id));
     expect(evicted).toEqual([1, 2, 3, 4, 5]);
     expect([log.oldest, log.next, log.at(15).id, log.bytes]).toEqual([15, 18, 6, 18]);

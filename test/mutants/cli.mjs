@@ -42,7 +42,7 @@ export const CLI = [
     "values.isEnabled('sign') || values.get('sign-key') !== undefined ||",
     "values.isEnabled('sign') || ",
   ],
-  ['send-omits-request-id', 'node-client/messages.ts', '{ to: flags.to, requestId,', '{ to: flags.to,'],
+  ['send-omits-request-id', 'node-client/messages.ts', 'topic: flags.topic, requestId,', 'topic: flags.topic,'],
   ['private-message-listing-omits-destination', 'node-client/messages.ts', '? message.destination :', "? '' :"],
   [
     'unmet-condition-exits-successfully',

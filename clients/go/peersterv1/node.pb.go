@@ -623,8 +623,13 @@ type NodeMessage struct {
 	// The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages.
 	// For a gap, this is the last skipped ID.
 	Id uint32 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
-	// The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log.
+	// The payload of a text message. Empty for a binary message and for a gap. Route rumors have no payload and do not
+	// appear in the log.
 	Text string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	// The payload of a binary message. Unset for a text message and for a gap.
+	Data []byte `protobuf:"bytes,12,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	// The topic of the message. Empty if the message has none.
+	Topic string `protobuf:"bytes,13,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
 	// a message, and precedes the origin's later messages in the log.
 	Gap *Gap `protobuf:"bytes,20,opt,name=gap,proto3" json:"gap,omitempty"`
@@ -707,6 +712,20 @@ func (x *NodeMessage) GetId() uint32 {
 func (x *NodeMessage) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *NodeMessage) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *NodeMessage) GetTopic() string {
+	if x != nil {
+		return x.Topic
 	}
 	return ""
 }
@@ -1597,15 +1616,23 @@ func (x *NodeStorage) GetSyncMode() SyncMode {
 // Request message for NodeService.SendMessage.
 type SendMessageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required. The message payload, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+	// The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+	// Exactly one of `text` and `data` is required.
 	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+	// `destination`.
+	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+	// Requires a cluster, and cannot be combined with `destination`.
+	Topic string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Optional. The name of the node that should receive the message privately. If empty, the message is published to all
 	// nodes.
 	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
-	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
-	// returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
-	// and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs returns a new
-	// rumor ID, but no node delivers the message twice within its last 65,536 messages.
+	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
+	// destination returns the original response and does not publish the message again. The node keeps the last 4,096
+	// request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
+	// returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
 	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
@@ -1651,6 +1678,20 @@ func (*SendMessageRequest) Descriptor() ([]byte, []int) {
 func (x *SendMessageRequest) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *SendMessageRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
 	}
 	return ""
 }
@@ -1759,11 +1800,16 @@ func (x *SendMessageResponse) GetEpoch() string {
 // Request message for NodeService.BatchSendMessages.
 type BatchSendMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB.
+	// The payloads of 1 to 1,000 text messages, each 1 to 8,192 bytes of UTF-8. Exactly one of `texts` and `data` is
+	// required. The whole request must fit in 4 MiB.
 	Texts []string `protobuf:"bytes,1,rep,name=texts,proto3" json:"texts,omitempty"`
-	// Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
-	// texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
-	// node keeps for this method and SendMessage together.
+	// The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster.
+	Data [][]byte `protobuf:"bytes,5,rep,name=data,proto3" json:"data,omitempty"`
+	// Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster.
+	Topic string `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
+	// payloads and topic returns the original response and publishes nothing. A batch counts as one of the 4,096 request
+	// IDs that the node keeps for this method and SendMessage together.
 	RequestId string `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
 	// and its direct peers. If 0 or 1, the call does not wait for peers.
@@ -1811,6 +1857,20 @@ func (x *BatchSendMessagesRequest) GetTexts() []string {
 	return nil
 }
 
+func (x *BatchSendMessagesRequest) GetData() [][]byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *BatchSendMessagesRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
 func (x *BatchSendMessagesRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
@@ -1837,7 +1897,7 @@ type BatchSendMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the node that published the messages.
 	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode.
+	// The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode.
 	FirstId uint32 `protobuf:"varint,2,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
 	// The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode.
 	LastId uint32 `protobuf:"varint,3,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
@@ -1924,7 +1984,10 @@ type MessageFilter struct {
 	Kind MessageKind `protobuf:"varint,2,opt,name=kind,proto3,enum=peerster.v1.MessageKind" json:"kind,omitempty"`
 	// Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
 	// `kind` must be unset or MESSAGE_KIND_PRIVATE.
-	Conversation  string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Conversation string `protobuf:"bytes,3,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	// Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
+	// topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+	Topic         string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1976,6 +2039,13 @@ func (x *MessageFilter) GetKind() MessageKind {
 func (x *MessageFilter) GetConversation() string {
 	if x != nil {
 		return x.Conversation
+	}
+	return ""
+}
+
+func (x *MessageFilter) GetTopic() string {
+	if x != nil {
+		return x.Topic
 	}
 	return ""
 }
@@ -4878,8 +4948,13 @@ type TraceEvent struct {
 	Id uint32 `protobuf:"varint,5,opt,name=id,proto3" json:"id,omitempty"`
 	// The skipped rumors. Set for EVENT_KIND_GAP.
 	Gap *Gap `protobuf:"bytes,30,opt,name=gap,proto3" json:"gap,omitempty"`
-	// The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message.
+	// The payload of the rumor or message, unless `data` is set. For EVENT_KIND_DOWNLOAD_FAILED, this is the error
+	// message.
 	Text string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	// The payload of a binary message.
+	Data []byte `protobuf:"bytes,31,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	// The topic of the message. Empty if the message has none.
+	Topic string `protobuf:"bytes,32,opt,name=topic,proto3" json:"topic,omitempty"`
 	// True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED.
 	Accepted bool `protobuf:"varint,7,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	// True if the coin came up heads, which means that the node continues mongering the rumor. Set for EVENT_KIND_COIN.
@@ -4987,6 +5062,20 @@ func (x *TraceEvent) GetGap() *Gap {
 func (x *TraceEvent) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *TraceEvent) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *TraceEvent) GetTopic() string {
+	if x != nil {
+		return x.Topic
 	}
 	return ""
 }
@@ -5171,12 +5260,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x03Gap\x12\x19\n" +
 	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
 	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
-	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\x93\x03\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x16.peerster.v1.GapReasonR\x06reason\"\xcb\x03\n" +
 	"\vNodeMessage\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\rR\x02id\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\x12\"\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x17\n" +
+	"\x04data\x18\f \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
+	"\x05topic\x18\r \x01(\tR\x05topic\x12\"\n" +
 	"\x03gap\x18\x14 \x01(\v2\x10.peerster.v1.GapR\x03gap\x12#\n" +
 	"\rreceived_from\x18\x05 \x01(\tR\freceivedFrom\x12;\n" +
 	"\vaccept_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -5186,7 +5277,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fresume_token\x18\t \x01(\tR\vresumeToken\x12\x12\n" +
 	"\x04node\x18\n" +
 	" \x01(\tR\x04node\x12\x19\n" +
-	"\x05epoch\x18\v \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x05epoch\x18\v \x01(\tH\x01R\x05epoch\x88\x01\x01B\a\n" +
+	"\x05_dataB\b\n" +
 	"\x06_epoch\"j\n" +
 	"\x12VersionVectorEntry\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x17\n" +
@@ -5253,23 +5345,28 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"h\n" +
 	"\vNodeStorage\x12%\n" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
-	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\"\xc1\x01\n" +
+	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\"\xf9\x01\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x17\n" +
+	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
+	"\x05topic\x18\a \x01(\tR\x05topic\x12 \n" +
 	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
 	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
-	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x85\x01\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeoutB\a\n" +
+	"\x05_data\"\x85\x01\n" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12!\n" +
 	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\x12\x19\n" +
 	"\x05epoch\x18\n" +
 	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
-	"\x06_epoch\"\xa7\x01\n" +
+	"\x06_epoch\"\xd1\x01\n" +
 	"\x18BatchSendMessagesRequest\x12\x14\n" +
-	"\x05texts\x18\x01 \x03(\tR\x05texts\x12\x1d\n" +
+	"\x05texts\x18\x01 \x03(\tR\x05texts\x12\x12\n" +
+	"\x04data\x18\x05 \x03(\fR\x04data\x12\x14\n" +
+	"\x05topic\x18\x06 \x01(\tR\x05topic\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12!\n" +
 	"\fmin_replicas\x18\x03 \x01(\rR\vminReplicas\x123\n" +
@@ -5281,11 +5378,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fresume_token\x18\x04 \x01(\tR\vresumeToken\x12\x19\n" +
 	"\x05epoch\x18\n" +
 	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
-	"\x06_epoch\"y\n" +
+	"\x06_epoch\"\x8f\x01\n" +
 	"\rMessageFilter\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
-	"\fconversation\x18\x03 \x01(\tR\fconversation\"\xe6\x01\n" +
+	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
+	"\x05topic\x18\x04 \x01(\tR\x05topic\"\xe6\x01\n" +
 	"\x13ListMessagesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -5451,7 +5549,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"subscribed\x12/\n" +
 	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12.\n" +
 	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCountB\t\n" +
-	"\apayload\"\xd7\x05\n" +
+	"\apayload\"\x8f\x06\n" +
 	"\n" +
 	"TraceEvent\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.peerster.v1.EventKindR\x04kind\x12.\n" +
@@ -5460,7 +5558,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x04 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x05 \x01(\rR\x02id\x12\"\n" +
 	"\x03gap\x18\x1e \x01(\v2\x10.peerster.v1.GapR\x03gap\x12\x12\n" +
-	"\x04text\x18\x06 \x01(\tR\x04text\x12\x1a\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\x12\x17\n" +
+	"\x04data\x18\x1f \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
+	"\x05topic\x18  \x01(\tR\x05topic\x12\x1a\n" +
 	"\baccepted\x18\a \x01(\bR\baccepted\x12\x14\n" +
 	"\x05heads\x18\b \x01(\bR\x05heads\x12F\n" +
 	"\x0eversion_vector\x18\t \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x12\x16\n" +
@@ -5476,7 +5576,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05found\x18\x11 \x01(\v2\x18.peerster.v1.SearchMatchR\x05found\x12\x1b\n" +
 	"\tsearch_id\x18\x12 \x01(\rR\bsearchId\x12H\n" +
 	"\x11search_end_reason\x18\x13 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x0fsearchEndReason\x12\x19\n" +
-	"\x05epoch\x18( \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x05epoch\x18( \x01(\tH\x01R\x05epoch\x88\x01\x01B\a\n" +
+	"\x05_dataB\b\n" +
 	"\x06_epoch\"\x11\n" +
 	"\x0fShutdownRequest\"\x12\n" +
 	"\x10ShutdownResponse*\x8c\x01\n" +
@@ -5777,6 +5878,7 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[10].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[13].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{

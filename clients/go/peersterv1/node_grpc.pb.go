@@ -97,11 +97,12 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+	//   - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-	//     or simple message.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+	//     set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -118,11 +119,13 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+	//   - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+	//     counts from 0.
+	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-	//     long, or `min_replicas` is greater than 1 in simple mode.
+	//     long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
 	//     that would have no ID.
@@ -142,6 +145,7 @@ type NodeServiceClient interface {
 	//     `newest_first` are set.
 	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
 	//     a different log. Metadata: `oldestOffset`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error)
 	// Streams messages as the node accepts them, including simple and private messages.
 	//
@@ -156,6 +160,7 @@ type NodeServiceClient interface {
 	// - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
 	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
 	// - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	// - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
 	// Adds a configured peer to the node.
 	//
@@ -604,11 +609,12 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+	//   - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-	//     or simple message.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+	//     set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -625,11 +631,13 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+	//   - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+	//     counts from 0.
+	//   - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
 	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-	//     long, or `min_replicas` is greater than 1 in simple mode.
+	//     long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
 	//     that would have no ID.
@@ -649,6 +657,7 @@ type NodeServiceServer interface {
 	//     `newest_first` are set.
 	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
 	//     a different log. Metadata: `oldestOffset`.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error)
 	// Streams messages as the node accepts them, including simple and private messages.
 	//
@@ -663,6 +672,7 @@ type NodeServiceServer interface {
 	// - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
 	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
 	// - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	// - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
 	// Adds a configured peer to the node.
 	//

@@ -7325,9 +7325,14 @@ type NetworkRumor struct {
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// The name of the node that published the rumor. Empty if the publication was not observed.
 	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	// The message payload. Empty if the server cannot read the payload, for example because the publisher is down or is a
-	// separate process. In that case, call ListMessages on a node that has the rumor.
+	// The payload of a text message. `text`, `data` and `topic` are all empty if the server cannot read the message, for
+	// example because the publisher is down or is a separate process. In that case, call ListMessages on a node that has
+	// the rumor.
 	Text string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	// The payload of a binary message.
+	Data []byte `protobuf:"bytes,7,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	// The topic of the message. Empty if the message has none.
+	Topic string `protobuf:"bytes,8,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The network time at which the rumor was published. Unset if the publication was not observed.
 	PublishTime *durationpb.Duration `protobuf:"bytes,5,opt,name=publish_time,json=publishTime,proto3" json:"publish_time,omitempty"`
 	// The number of running nodes that have the rumor.
@@ -7392,6 +7397,20 @@ func (x *NetworkRumor) GetNode() string {
 func (x *NetworkRumor) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *NetworkRumor) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *NetworkRumor) GetTopic() string {
+	if x != nil {
+		return x.Topic
 	}
 	return ""
 }
@@ -9285,16 +9304,19 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x04link\x18\x03 \x01(\v2\x1d.peerster.v1alpha.NetworkLinkR\x04link\x12\x19\n" +
 	"\bfault_id\x18\x04 \x01(\tR\afaultId\x12\x12\n" +
 	"\x04loss\x18\x05 \x01(\x01R\x04loss\x12E\n" +
-	"\x11next_anti_entropy\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0fnextAntiEntropy\"\xe6\x01\n" +
+	"\x11next_anti_entropy\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0fnextAntiEntropy\"\x9e\x02\n" +
 	"\fNetworkRumor\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\x12<\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x17\n" +
+	"\x04data\x18\a \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
+	"\x05topic\x18\b \x01(\tR\x05topic\x12<\n" +
 	"\fpublish_time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vpublishTime\x12#\n" +
 	"\rreplica_count\x18\x06 \x01(\rR\freplicaCount\x12\x19\n" +
 	"\x05epoch\x18\n" +
-	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	" \x01(\tH\x01R\x05epoch\x88\x01\x01B\a\n" +
+	"\x05_dataB\b\n" +
 	"\x06_epoch\"i\n" +
 	"\x11ListRumorsRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +

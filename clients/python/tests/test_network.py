@@ -53,6 +53,19 @@ def test_nodes_join_the_cluster_of_their_network(create_network: StartNetwork) -
     assert (info.cluster, info.stalls) == ("red", [])
 
 
+def test_messages_carry_topics_and_bytes_in_a_cluster(create_network: StartNetwork) -> None:
+    network = create_network("line", nodes=2, cluster="red")
+    with network.watch(topic="raw") as watch:
+        network["n1"].send_batch([b"\x00", b"\x01"], topic="other")
+        network["n1"].send(b"\xff\x00", topic="raw")
+        assert [next(watch).data for _ in range(2)] == [b"\xff\x00"] * 2
+    network["n2"].send("text", topic="raw")
+    assert [(each.text, each.data) for each in network["n2"].messages(topic="raw")] == [
+        ("", b"\xff\x00"),
+        ("text", None),
+    ]
+
+
 def test_paused_node_rejects_calls_and_catches_up_after_resume(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
     assert network.pause("n2") == ["n2"]

@@ -25,13 +25,15 @@ export function withMessageInspect(message: NodeMessage): NodeMessage {
 
 /** Formats a message with the name of its kind instead of the enum's number. */
 function formatMessage(this: NodeMessage): string {
-  const { kind, origin, id, text, destination, receivedFrom, node, offset } = this;
+  const { kind, origin, id, topic, text, destination, receivedFrom, node, offset } = this;
   const gap = this.gap && `${this.gap.firstId}-${this.gap.lastId}`;
   const fields = {
     kind: MessageKind[kind],
     origin,
     id,
+    topic,
     text,
+    data: this.data && `${this.data.length} bytes`,
     gap,
     destination,
     receivedFrom,

@@ -29,7 +29,12 @@ import { Subscription, type WatchOptions, watch } from './watch.js';
 export interface SendOptions extends CallOptions {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly to?: string | undefined;
-  /** Idempotency key. A retry with the same key and text returns the first response and publishes nothing. */
+  /**
+   * Topic by which readers can select the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster.
+   * Default: no topic.
+   */
+  readonly topic?: string | undefined;
+  /** Idempotency key. A retry with the same key and message returns the first response and publishes nothing. */
   readonly requestId?: string | undefined;
   /** Number of nodes, including this node, that must store the rumor before the call returns. Default: 1. */
   readonly minReplicas?: number | undefined;
@@ -171,25 +176,39 @@ export class Node implements AsyncDisposable {
   /**
    * Publishes a rumor to all nodes, or sends a private message if `to` is set.
    *
-   * @param text - The payload: 1 to 8,192 bytes of UTF-8.
+   * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in `data`. A
+   *   private message can have neither bytes nor a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
-   *   also `TOO_FEW_PEERS` or `TIMED_OUT` (see `metadata.replicaCount`).
+   *   also `TOO_FEW_PEERS` or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
+   *   or `INVALID_STATE` outside a cluster.
    */
   send(
-    text: string,
-    { to = '', requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendOptions = {},
+    payload: string | Uint8Array,
+    {
+      to = '',
+      topic = '',
+      requestId = '',
+      minReplicas = 0,
+      timeout = DEFAULT_TIMEOUT_MS,
+      ...options
+    }: SendOptions = {},
   ): Promise<SendMessageResponse> {
-    return this.rpc.sendMessage({ text, destination: to, requestId, ...toReplication(minReplicas, timeout) }, options);
+    const content = payload instanceof Uint8Array ? { data: payload } : { text: payload };
+    return this.rpc.sendMessage(
+      { ...content, topic, destination: to, requestId, ...toReplication(minReplicas, timeout) },
+      options,
+    );
   }
 
   /**
    * Publishes rumors in one call, in order and with consecutive IDs. The node accepts either all of them or none.
    *
-   * @param texts - 1 to 1,000 payloads, each 1 to 8,192 bytes of UTF-8, and at most 4 MiB in total.
+   * @param payloads - 1 to 1,000 payloads, each 1 to 8,192 bytes, and at most 4 MiB in total. The payloads are either
+   *   all strings or all bytes.
    * @returns The origin and the range of IDs. To wait for the whole batch, wait for the rumor `lastId`.
    * @throws {PeersterError} `INVALID_REQUEST` if the batch is empty or too long, or an error of {@link Node.send}. If a
-   *   text is invalid, `metadata.index` is its index.
+   *   payload is invalid, `metadata.index` is its index.
    * @example
    * ```ts
    * const { origin, lastId } = await alice.sendBatch(['one', 'two', 'three']);
@@ -197,18 +216,25 @@ export class Node implements AsyncDisposable {
    * ```
    */
   sendBatch(
-    texts: readonly string[],
-    { requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendBatchOptions = {},
+    payloads: readonly string[] | readonly Uint8Array[],
+    { topic = '', requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendBatchOptions = {},
   ): Promise<BatchSendMessagesResponse> {
     // A string is also iterable, and each of its characters would become a message.
-    if (!Array.isArray(texts)) throw new TypeError('texts must be an array of strings; use send for a single message');
-    return this.rpc.batchSendMessages({ texts, requestId, ...toReplication(minReplicas, timeout) }, options);
+    if (!Array.isArray(payloads))
+      throw new TypeError('payloads must be an array of strings or of Uint8Arrays; use send for a single message');
+    const all: readonly (string | Uint8Array)[] = payloads;
+    const data = all.filter((payload) => payload instanceof Uint8Array);
+    const texts = all.filter((payload): payload is string => !(payload instanceof Uint8Array));
+    return this.rpc.batchSendMessages(
+      { texts, data, topic, requestId, ...toReplication(minReplicas, timeout) },
+      options,
+    );
   }
 
   /**
    * Yields the messages in the node's log, oldest first, fetching pages as needed.
    *
-   * @param filter - Restricts the messages by origin, kind or conversation. Default: all messages.
+   * @param filter - Restricts the messages by origin, kind, conversation or topic. Default: all messages.
    */
   async *messages(filter?: Partial<MessageFilter>, options: CallOptions = {}): AsyncGenerator<NodeMessage, void> {
     const pages = pagesOf((page) => this.rpc.listMessages({ pageSize: MAX_PAGE_SIZE, ...page, filter }, options));

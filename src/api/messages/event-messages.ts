@@ -2,6 +2,7 @@
 
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { toPublicContent } from '../../core/protocol/content.js';
 import { splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import {
@@ -43,7 +44,7 @@ export function toEventKinds(requested: readonly ApiKind[]): ReadonlySet<EventKi
 type Details = Parameters<typeof TraceEvent.fromPartial>[0];
 
 const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K }>) => Details } = {
-  client: ({ text, destination = '' }) => ({ text, destination }),
+  client: (event) => ({ ...toPublicContent(event), destination: event.destination ?? '' }),
   simple: ({ from, message }) => ({ peer: formatAddress(from), origin: message.originalName, text: message.contents }),
   rumor: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: event.isNew }),
   released: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: true }),
@@ -102,6 +103,6 @@ export function toSearchMatch({ fileName, metahash, node, chunks, chunkCount }: 
   return { fileName, metahash, node, chunks: [...chunks], chunkCount: BigInt(chunkCount) };
 }
 
-function rumorDetails({ rumor: { origin, id, text } }: { rumor: Rumor }): Details {
-  return { ...splitOrigin(origin), id, text };
+function rumorDetails({ rumor }: { rumor: Rumor }): Details {
+  return { ...splitOrigin(rumor.origin), id: rumor.id, ...toPublicContent(rumor) };
 }

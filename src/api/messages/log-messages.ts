@@ -2,8 +2,10 @@
 
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { toPublicContent } from '../../core/protocol/content.js';
 import { nodeNameOf, splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
+import { clusterRequiredError, validateTopic } from '../../core/protocol/validation.js';
 import { gapOf, type LogEntry, type LogEntryKind, type SkippedRange } from '../../core/rumors/log.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import { enumToString, stringToEnum } from './enums.js';
@@ -31,12 +33,15 @@ export function toMessage(
   epoch?: string,
 ): NodeMessage {
   const gap = gapOf(entry);
+  const { text, data, topic } = toPublicContent(entry);
   return {
     kind: KINDS[entry.kind],
     epoch,
     ...splitOrigin(entry.origin),
     id: entry.id,
-    text: gap === undefined ? entry.text : '',
+    text: gap === undefined ? text : '',
+    data,
+    topic,
     gap: gap && toGap(gap),
     receivedFrom: entry.receivedFrom === undefined ? '' : formatAddress(entry.receivedFrom),
     acceptTime: toTimestamp(wallTime(entry.at)),
@@ -56,7 +61,7 @@ export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {
  * estimate.
  */
 export function estimateMessageBytes(entry: LogEntry): number {
-  return entry.text.length + entry.origin.length + 48;
+  return entry.text.length + (entry.cluster?.topic?.length ?? 0) + entry.origin.length + 48;
 }
 
 /** A filter for log entries. An undefined field matches every entry. */
@@ -65,27 +70,42 @@ export interface EntryFilter {
   readonly origin: string | undefined;
   /** If set, matches only the private messages that were sent by or to the node with this name. */
   readonly conversation: string | undefined;
+  /** If set, matches only the rumors with this topic, and gaps, which may hide such rumors. */
+  readonly topic: string | undefined;
 }
 
 /**
- * Converts the filter of a request. Throws INVALID_REQUEST if the kind is unknown, or if `conversation` is combined
- * with a kind other than private.
+ * Converts the filter of a request. Throws INVALID_REQUEST if the kind or the topic is invalid or if the criteria
+ * contradict each other, and INVALID_STATE for a topic outside a cluster.
  */
-export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
-  const { origin = '', conversation = '', kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
+export function toEntryFilter(filter: MessageFilter | undefined, isInCluster: boolean): EntryFilter {
+  const {
+    origin = '',
+    conversation = '',
+    topic = '',
+    kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED,
+  } = filter ?? {};
   const kind = toKind(number);
   if (conversation !== '' && kind !== undefined && kind !== 'private')
     throw invalidRequest(
       'filter.conversation applies only to private messages; leave filter.kind unset, or set it to 3 (private)',
     );
+  if (topic !== '') {
+    if (!isInCluster) throw clusterRequiredError();
+    validateTopic(topic);
+    if (conversation !== '' || kind === 'private' || kind === 'simple')
+      throw invalidRequest('only rumors have topics; remove the topic or the filter for private or simple messages');
+  }
   return {
+    topic: topic || undefined,
     kind: conversation === '' ? kind : 'private',
     origin: origin || undefined,
     conversation: conversation || undefined,
   };
 }
 
-export function matchesFilter(entry: LogEntry, { kind, origin, conversation }: EntryFilter): boolean {
+export function matchesFilter(entry: LogEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
+  if (topic !== undefined && entry.cluster?.topic !== topic && entry.kind !== 'gap') return false;
   if (kind !== undefined && entry.kind !== kind && !(kind === 'rumor' && entry.kind === 'gap')) return false;
   if (entry.isRetry === true || (origin !== undefined && nodeNameOf(entry.origin) !== origin)) return false;
   return conversation === undefined || entry.origin === conversation || entry.destination === conversation;

@@ -69,7 +69,7 @@ export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> =
 function readPage(context: ReadonlyServiceContext, request: ListMessagesRequest): ListMessagesResponse {
   const { log, resumeTokenAt } = context;
   const { newestFirst, pageToken } = request;
-  const filter = toEntryFilter(request.filter);
+  const filter = toEntryFilter(request.filter, context.isInCluster);
   const limits = {
     messages: resolvePageSize(request, PAGE_LIMITS),
     bytes: LIMITS.pageBytes,
@@ -104,7 +104,7 @@ function readLog(
   limits: ReadLimits,
   isBackward = false,
 ): { readonly found: readonly number[]; readonly position: number; readonly hasMore: boolean } {
-  const seek = (from: number): number => (isBackward ? log.seekBack(from, filter.kind) : log.seek(from, filter.kind));
+  const seek = (from: number): number => (isBackward ? log.seekBack(from, filter) : log.seek(from, filter));
   const found: number[] = [];
   let bytes = 0;
   let position = seek(start);
@@ -152,7 +152,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
 ) {
   const interval = progressInterval(request);
   const start = resolveStart(context, request);
-  const filter = toEntryFilter(request.filter);
+  const filter = toEntryFilter(request.filter, context.isInCluster);
   let position = start.position;
   const waiter = context.notifier.register(signal);
   let isProgressDue = false;

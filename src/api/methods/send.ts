@@ -9,11 +9,12 @@ import { rangeDigest } from '../../core/delivery/receipt-issuer.js';
 import type { ReplicaRequest } from '../../core/delivery/replica-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node, PositionedEntry } from '../../core/node.js';
+import { type Content, contentKey, createContent } from '../../core/protocol/content.js';
 import { formatOrigin, joinOrigin, splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
-import { validateMessageText } from '../../core/protocol/validation.js';
+import { checkPrivateContent, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
 import type {
   BatchSendMessagesRequest,
   BatchSendMessagesResponse,
@@ -28,8 +29,10 @@ import { IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
 import { toWaitOptions } from './messages.js';
 
-/** The messages of one request. If `destination` is set, `texts` contains exactly one private message. */
-export interface PublishRequest extends BatchSendMessagesRequest {
+/** The messages of one request. If `destination` is set, `messages` contains exactly one private message. */
+export interface PublishRequest extends Pick<BatchSendMessagesRequest, 'requestId' | 'minReplicas' | 'timeout'> {
+  /** At least one message. All messages have the same topic and payload type. */
+  readonly messages: readonly Content[];
   readonly destination: string;
 }
 
@@ -64,18 +67,19 @@ export class MessageSender {
   }
 
   /**
-   * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, REQUEST_ID_REUSED,
-   * DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw TOO_FEW_PEERS or TIMED_OUT.
+   * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, INVALID_STATE,
+   * REQUEST_ID_REUSED, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw TOO_FEW_PEERS or
+   * TIMED_OUT.
    */
-  send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
-    return this.submit({ ...request, texts: [request.text] }, call);
+  async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
+    return this.submit({ ...request, messages: [readContent(request, this.context.isInCluster)] }, call);
   }
 
   /** Publishes all messages of a batch or none. Throws the errors of `send`, except for NO_ROUTE. */
   async sendBatch(request: BatchSendMessagesRequest, call: CallContext): Promise<BatchSendMessagesResponse> {
-    validateBatch(request.texts);
-    const { id, ...response } = await this.submit({ ...request, destination: '' }, call);
-    return { ...response, firstId: id === 0 ? 0 : id - request.texts.length + 1, lastId: id };
+    const messages = readBatch(request, this.context.isInCluster);
+    const { id, ...response } = await this.submit({ ...request, messages, destination: '' }, call);
+    return { ...response, firstId: id === 0 ? 0 : id - messages.length + 1, lastId: id };
   }
 
   /** Publishes a request and returns the response for its last message. */
@@ -85,7 +89,7 @@ export class MessageSender {
 
   /** Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored all its messages. */
   private async sendReplicated(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
-    const { minReplicas, requestId, texts } = request;
+    const { minReplicas, requestId, messages } = request;
     const wait = toWaitOptions(request, call);
     checkMinReplicas(this.context.control, request);
     if (!this.responses.has(requestId)) {
@@ -96,9 +100,9 @@ export class MessageSender {
     const response = await this.publishOnce(request, call.signal);
     const range = {
       origin: joinOrigin(response.origin, response.epoch ?? ''),
-      firstId: response.id - texts.length + 1,
+      firstId: response.id - messages.length + 1,
       lastId: response.id,
-      digest: rangeDigest(texts[0] as string, texts.at(-1) as string),
+      digest: rangeDigest(contentKey(messages[0] as Content), contentKey(messages.at(-1) as Content)),
     };
     await this.awaitReplicas(range, minReplicas, (_, replicas) => 1 + replicas.count() >= minReplicas, wait);
     return response;
@@ -127,10 +131,10 @@ export class MessageSender {
   }
 
   private publishOnce(submission: PublishRequest, signal: AbortSignal): Promise<SendMessageResponse> {
-    const { texts, destination, requestId } = submission;
+    const { messages, destination, requestId } = submission;
     if (requestId === '') return this.publish(submission, signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
-    const text = texts.join('\uD800');
+    const text = messages.map(contentKey).join('\uD800');
     const content = destination === '' ? text : `${destination}\0${text}`;
     // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the
     // server's shutdown signal instead of the call's signal.
@@ -145,26 +149,26 @@ export class MessageSender {
     signal: AbortSignal,
     request?: { readonly requestId: string; readonly fingerprint: number },
   ): Promise<SendMessageResponse> {
-    const { texts, destination } = submission;
+    const { messages, destination } = submission;
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
     await control.ready(signal);
-    if (destination !== '') await awaitRoute(control, { text: texts[0] as string, destination }, signal);
+    if (destination !== '') await awaitRoute(control, { text: (messages[0] as Content).text, destination }, signal);
     const publishAt = (node: Node, index: number): PositionedEntry => {
-      const text = texts[index] as string;
-      if (index === 0 && !node.simple) checkRemainingIds(node, texts.length);
+      const content = messages[index] as Content;
+      if (index === 0 && !node.simple) checkRemainingIds(node, messages);
       const publish = (): PositionedEntry =>
         destination === ''
-          ? node.publish(text, request && { requestId: request.requestId, index })
-          : node.services.sendPrivate(text, destination);
+          ? node.publish(content, request && { requestId: request.requestId, index })
+          : node.services.sendPrivate(content.text, destination);
       if (storage === undefined || request === undefined) return publish();
-      return storage.withRequest({ ...request, index, count: texts.length }, publish);
+      return storage.withRequest({ ...request, index, count: messages.length }, publish);
     };
     // In real time, the batch must be one step, or a timer could publish a route rumor in the middle of it. Virtual
     // time does not advance here, so each message can be its own step, as it is in a replay of the network.
     const published = control.clock.isVirtual
-      ? texts.map((_, index) => control.command((node) => publishAt(node, index)))
-      : control.command((node) => texts.map((_, index) => publishAt(node, index)));
+      ? messages.map((_, index) => control.command((node) => publishAt(node, index)))
+      : control.command((node) => messages.map((_, index) => publishAt(node, index)));
     const { entry, position } = published.at(-1) as PositionedEntry;
     this.onPublish(submission);
     const response = { ...splitOrigin(entry.origin), id: entry.id, resumeToken: resumeTokenAt(position + 1) };
@@ -179,36 +183,62 @@ export class MessageSender {
   }
 }
 
-/** Throws INVALID_REQUEST if a batch is empty or too large, and INVALID_TEXT or TEXT_TOO_LONG for an invalid text. */
-function validateBatch(texts: readonly string[]): void {
-  if (texts.length === 0) throw invalidRequest('the batch is empty; texts must contain at least one message');
-  if (texts.length > LIMITS.sendBatchMessages)
+/**
+ * Returns the message of a SendMessage request. Throws INVALID_REQUEST if its fields are invalid or contradict each
+ * other, INVALID_STATE if they require a cluster, and INVALID_TEXT or TEXT_TOO_LONG for an invalid payload.
+ */
+export function readContent({ text, data, topic, destination }: SendMessageRequest, isInCluster: boolean): Content {
+  const content = createContent(data === undefined || (text !== '' && data.length === 0) ? text : data, topic);
+  validateAttributes(content, isInCluster);
+  if (text !== '' && content.cluster?.isBinary === true)
+    throw invalidRequest('text and data are mutually exclusive; set only one of them');
+  if (destination !== '') checkPrivateContent(content);
+  validatePayload(content);
+  return content;
+}
+
+/** Returns the messages of a batch. Throws like `readContent`, also if the batch is empty or too large. */
+function readBatch({ texts, data, topic }: BatchSendMessagesRequest, isInCluster: boolean): readonly Content[] {
+  const payloads = data.length > 0 ? data : texts;
+  if (payloads.length === 0) throw invalidRequest('the batch is empty; texts must contain at least one message');
+  if (payloads.length > LIMITS.sendBatchMessages)
     throw limitError(
       'INVALID_REQUEST',
       'sendBatchMessages',
-      `the batch has ${texts.length} messages (limit: ${LIMITS.sendBatchMessages}); split it into smaller batches`,
+      `the batch has ${payloads.length} messages (limit: ${LIMITS.sendBatchMessages}); split it into smaller batches`,
     );
-  for (const [index, text] of texts.entries()) {
+  const messages = payloads.map((payload) => createContent(payload, topic));
+  validateAttributes(messages[0] as Content, isInCluster);
+  if (texts.length > 0 && data.length > 0)
+    throw invalidRequest('texts and data are mutually exclusive; send text and binary messages in separate batches');
+  for (const [index, content] of messages.entries()) {
     try {
-      validateMessageText(text);
+      validatePayload(content);
     } catch (error) {
-      throw withIndex(error as PeersterError, index);
+      throw withIndex(error as PeersterError, messages, index);
     }
   }
+  return messages;
 }
 
-/** Throws IDS_EXHAUSTED if the node has fewer than `count` rumor IDs left. The core checks a single message itself. */
-function checkRemainingIds(node: Node, count: number): void {
+/** Throws IDS_EXHAUSTED if the node has too few rumor IDs left. The core checks a single message itself. */
+function checkRemainingIds(node: Node, messages: readonly Content[]): void {
+  const count = messages.length;
   if (count === 1) return;
   const remaining = Math.max(0, LIMITS.maxRumorId + 1 - node.nextId(node.origin));
   if (count <= remaining) return;
   const message = `origin "${formatOrigin(node.origin)}" would run out of rumor IDs; restart the node with a different name`;
-  throw withIndex(limitError('IDS_EXHAUSTED', 'maxRumorId', message), remaining);
+  throw withIndex(limitError('IDS_EXHAUSTED', 'maxRumorId', message), messages, remaining);
 }
 
 /** Returns a copy of an error that names the offending message of a batch. */
-function withIndex({ code, message, metadata, limitName }: PeersterError, index: number): PeersterError {
-  const error = new PeersterError(code, `texts[${index}]: ${message}`, { ...metadata, index: String(index) });
+function withIndex(
+  { code, message, metadata, limitName }: PeersterError,
+  messages: readonly Content[],
+  index: number,
+): PeersterError {
+  const field = messages[index]?.cluster?.isBinary === true ? 'data' : 'texts';
+  const error = new PeersterError(code, `${field}[${index}]: ${message}`, { ...metadata, index: String(index) });
   return Object.assign(error, { limitName });
 }
 

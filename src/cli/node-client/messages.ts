@@ -1,11 +1,14 @@
 // The commands for a node's messages (`peerster messages`, `send` and `watch`) and for its peers and routing table
 // (`peerster peers` and `routes`).
 import { randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { Argument, type Command, Option } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
+import { formatPayload } from '../../core/protocol/content.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { escapeName } from '../../core/protocol/names.js';
 import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';
 import {
@@ -21,7 +24,15 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
-import { ErrorWithHint, type Io, readArgument, UsageError } from '../io.js';
+import {
+  checkNotEmpty,
+  checkPathValue,
+  ErrorWithHint,
+  type Io,
+  openStandardInput,
+  readArgument,
+  UsageError,
+} from '../io.js';
 import { formatJsonMessage, formatPublisher, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 import { sendLines } from './send-lines.js';
@@ -29,6 +40,7 @@ import { sendLines } from './send-lines.js';
 const LIST_EXAMPLES = [
   'peerster messages',
   'peerster messages --conversation bob',
+  'peerster messages --topic orders',
   'peerster messages --origin alice --json | jq -r .text',
 ];
 
@@ -38,6 +50,7 @@ export const messagesCommand = commanderCommand((io) =>
     .option(...JSON_OPTION)
     .option('--origin <node>', 'show only messages from this origin')
     .addOption(KIND_OPTION)
+    .option(...TOPIC_FILTER_OPTION)
     .option('--conversation <node>', 'show only private messages exchanged with this node')
     .action((flags: NodeClientFlags & FilterFlags) => printMessages(flags, io)),
 );
@@ -51,7 +64,8 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
       if (flags.json) io.out(formatMessageJson(message));
       else all.push(message);
     }
-    const rows = all.map((message) => messageCells(message, filter));
+    const hasTopics = all.some(({ topic }) => topic !== '');
+    const rows = all.map((message) => messageCells(message, filter, hasTopics));
     // Private messages have a destination instead of an ID.
     const headings = [
       'OFFSET',
@@ -59,6 +73,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
       'ORIGIN',
       filter.kind === MessageKind.MESSAGE_KIND_PRIVATE ? 'TO' : 'ID',
       'FROM',
+      ...(hasTopics ? ['TOPIC'] : []),
       'TEXT',
     ];
     if (!flags.json) await printList(headings, rows, formatEmptyHint(flags), io);
@@ -66,10 +81,10 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
 }
 
 /** Returns the hint to print if no messages match. */
-function formatEmptyHint({ kind, origin, conversation }: FilterFlags): string {
+function formatEmptyHint({ kind, origin, conversation, topic }: FilterFlags): string {
   if (kind === 'private' || conversation !== undefined)
     return `no private messages yet; send one with "peerster send --to ${conversation ?? 'NAME'} TEXT"`;
-  return kind === undefined && origin === undefined
+  return kind === undefined && origin === undefined && topic === undefined
     ? 'no messages yet; publish one with "peerster send TEXT"'
     : 'no matching messages yet';
 }
@@ -78,7 +93,13 @@ interface FilterFlags {
   readonly origin?: string;
   readonly kind?: string;
   readonly conversation?: string;
+  readonly topic?: string;
 }
+
+const TOPIC_FILTER_OPTION = [
+  '--topic <topic>',
+  'show only messages with this topic, and gaps (requires a cluster)',
+] as const;
 
 const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind').choices([
   'rumor',
@@ -87,15 +108,17 @@ const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind
   'gap',
 ]);
 
-function readFilter({ origin = '', conversation = '', kind }: FilterFlags): MessageFilter {
+function readFilter({ origin = '', conversation = '', kind, topic }: FilterFlags): MessageFilter {
+  if (topic !== undefined) checkNotEmpty('--topic', topic);
   return {
+    topic: topic ?? '',
     origin,
     conversation,
     kind: stringToEnum(MessageKind, kind ?? (conversation === '' ? 'unspecified' : 'private')),
   };
 }
 
-function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
+function messageCells(message: NodeMessage, { kind }: MessageFilter, hasTopics: boolean): string[] {
   const from = message.receivedFrom === '' ? '-' : message.receivedFrom;
   const fourth = kind === MessageKind.MESSAGE_KIND_PRIVATE ? message.destination : String(message.id || '-');
   return [
@@ -104,13 +127,14 @@ function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
     formatPublisher(message),
     fourth,
     from,
+    ...(hasTopics ? [message.topic || '-'] : []),
     formatText(message),
   ];
 }
 
-/** Returns the payload of a message, or a description of a gap. */
-function formatText({ text, gap }: NodeMessage): string {
-  if (gap === undefined) return text;
+/** Returns the text of a message, a summary of its binary payload, or a description of a gap. */
+function formatText({ text, data, gap }: NodeMessage): string {
+  if (gap === undefined) return formatPayload({ text, data });
   const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
   const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : 'no longer available';
   return `[gap: skipped ${ids}, ${reason}]`;
@@ -123,11 +147,11 @@ export function formatMessageJson(message: NodeMessage): string {
 
 /** Formats a message as one line of text. */
 function formatMessage(message: NodeMessage): string {
-  const { id, destination, node } = message;
+  const { id, destination, node, topic } = message;
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}: ${formatText(message)}`)}\n`;
+  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
 }
 
 /** Formats the time at which a message was accepted as HH:MM:SS.mmm in UTC. */
@@ -141,12 +165,16 @@ interface SendFlags extends NodeClientFlags {
   readonly requestId?: string;
   readonly minReplicas?: number;
   readonly lines?: boolean;
+  readonly topic?: string;
+  readonly file?: string;
 }
 
 const SEND_EXAMPLES = [
   'peerster send "hello"',
   'peerster send --to bob "only for you"',
   'peerster send --min-replicas 2 "must not be lost"',
+  'peerster send --topic orders "order 17 shipped"',
+  'peerster send --topic images --file icon.png',
   'peerster send --address 127.0.0.1:10001 --json hello',
   'peerster send -- "-1 is a number"',
   'git log -1 --format=%s | peerster send -',
@@ -166,6 +194,13 @@ export const sendCommand = commanderCommand((io) =>
       ]),
     )
     .option('--to <node>', 'send a private message to this node')
+    .addOption(new Option('--topic <topic>', 'publish under this topic (requires a cluster)').conflicts('to'))
+    .addOption(
+      new Option(
+        '--file <path>',
+        'publish the bytes of this file, or of standard input for -, instead of a text (requires a cluster)',
+      ).conflicts(['to', 'lines']),
+    )
     .option(
       '--request-id <id>',
       'idempotency key; a retry with the same ID returns the original response without publishing again',
@@ -179,8 +214,17 @@ export const sendCommand = commanderCommand((io) =>
       // Let the action report a missing "-", because its error shows the correct command.
       this.registeredArguments[0]?.argOptional();
     })
-    .action((words: string[], flags: SendFlags) => {
-      if (!flags.lines) return sendMessage(requireSingleArgument(words), flags, io);
+    .on('option:file', function (this: Command) {
+      this.registeredArguments[0]?.argOptional();
+    })
+    .action(async (words: string[], flags: SendFlags) => {
+      if (flags.topic !== undefined) checkNotEmpty('--topic', flags.topic);
+      if (flags.file !== undefined) {
+        if (words.length > 0) throw new UsageError('--file replaces the message text; specify only one of them');
+        return sendMessage(await readBinaryPayload(flags.file, io), flags, io);
+      }
+      if (!flags.lines)
+        return sendMessage(await readArgument(requireSingleArgument(words), io, 'the message'), flags, io);
       if (words.join(' ') !== '-') throw new UsageError('--lines reads standard input; use: peerster send --lines -');
       return sendLines(flags, io);
     }),
@@ -191,13 +235,31 @@ function requireSingleArgument(words: readonly string[]): string {
   throw new UsageError(`quote messages that contain spaces: peerster send "${words.join(' ')}"`);
 }
 
-/**
- * Sends a message through a node and prints a confirmation. If `argument` is `-`, the text is read from standard input.
- */
-async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<void> {
-  const text = await readArgument(argument, io, 'the message');
+/** Reads a file, or standard input if `path` is `-`. Stops at the size limit, because the input may be endless. */
+async function readBinaryPayload(path: string, io: Io): Promise<Uint8Array> {
+  checkPathValue('--file', path);
+  const name = path === '-' ? 'standard input' : path;
+  const input: AsyncIterable<Uint8Array> = path === '-' ? openStandardInput(io, 'the payload') : createReadStream(path);
+  let payload = Buffer.alloc(0);
+  try {
+    for await (const chunk of input) {
+      payload = Buffer.concat([payload, chunk]);
+      if (payload.length > LIMITS.messageBytes) break;
+    }
+  } catch (error) {
+    throw new UsageError(`cannot read ${name}: ${(error as Error).message}`);
+  }
+  if (payload.length <= LIMITS.messageBytes) return payload;
+  throw new UsageError(
+    `${name} is too long for a message (limit: ${LIMITS.messageBytes} bytes); use "peerster share" for larger files`,
+  );
+}
+
+/** Sends a message through a node and prints a confirmation. */
+async function sendMessage(payload: string | Uint8Array, flags: SendFlags, io: Io): Promise<void> {
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
-  const sent = (node: Node) => node.send(text, { to: flags.to, requestId, minReplicas: flags.minReplicas });
+  const sent = (node: Node) =>
+    node.send(payload, { to: flags.to, topic: flags.topic, requestId, minReplicas: flags.minReplicas });
   const response = await withNodeConnection(flags, (node) =>
     sent(node).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
   );
@@ -232,6 +294,7 @@ const WATCH_EXAMPLES = [
   'peerster watch',
   'peerster watch --from-beginning --json | jq -r .text',
   'peerster watch --origin alice',
+  'peerster watch --topic orders',
   "peerster watch --node '*'   # all nodes of a network",
 ];
 
@@ -252,6 +315,7 @@ export const watchCommand = commanderCommand((io) =>
     )
     .option('--origin <node>', 'show only messages from this origin')
     .addOption(KIND_OPTION)
+    .option(...TOPIC_FILTER_OPTION)
     .action((flags: WatchFlags) => watchMessages(flags, io)),
 );
 

@@ -20,6 +20,7 @@ const MAX_BATCH_BYTES = 1_048_576;
 /** Reasons of the errors after which the node has certainly not published the batch. */
 const REJECTIONS = new Set([
   'INVALID_REQUEST',
+  'INVALID_STATE',
   'TOO_FEW_PEERS',
   'IDS_EXHAUSTED',
   'DISK_FAILED',
@@ -42,7 +43,10 @@ interface Batch {
  *
  * @throws ErrorWithHint that reports how many lines were published, if the failure occurs after connecting.
  */
-export async function sendLines(flags: NodeClientFlags & { readonly minReplicas?: number }, io: Io): Promise<void> {
+export async function sendLines(
+  flags: NodeClientFlags & { readonly minReplicas?: number; readonly topic?: string },
+  io: Io,
+): Promise<void> {
   let [published, lastLine] = [0, 0];
   let last: BatchSendMessagesResponse | undefined;
   /** The batch whose call failed with an unknown outcome. */
@@ -54,10 +58,12 @@ export async function sendLines(flags: NodeClientFlags & { readonly minReplicas?
       await node.info();
       isConnected = true;
       for await (const batch of readBatches(openStandardInput(io, 'one message per line'))) {
-        last = await node.sendBatch(batch.texts, { minReplicas: flags.minReplicas }).catch((error: unknown) => {
-          if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;
-          throw error;
-        });
+        last = await node
+          .sendBatch(batch.texts, { minReplicas: flags.minReplicas, topic: flags.topic })
+          .catch((error: unknown) => {
+            if (!(error instanceof PeersterError && REJECTIONS.has(error.reason))) unconfirmed = batch;
+            throw error;
+          });
         published += batch.texts.length;
         lastLine = batch.lastLine;
         if (flags.json) io.out(formatJsonMessage(BatchSendMessagesResponse, last));

@@ -5,6 +5,7 @@
 // the node's sync mode makes its own messages.
 
 import { fingerprint } from '../hashing/fingerprint.js';
+import { contentKey } from '../protocol/content.js';
 import type { MessageRange } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { NodeComponents } from './components.js';
@@ -44,13 +45,13 @@ export class ReceiptIssuer {
     if (first === undefined || last === undefined) return false;
     const lost = origin?.lostRange;
     if (lost !== undefined && Math.max(lost.from, firstId + 1) < Math.min(lost.to, lastId)) return false;
-    return rangeDigest(first.text, last.text) === digest;
+    return rangeDigest(contentKey(first), contentKey(last)) === digest;
   }
 }
 
-/** Returns the `MessageRange.digest` of a range, given the payloads of its first and last message. */
-export function rangeDigest(firstText: string, lastText: string): number {
-  return fingerprint(`${firstText}\0${lastText}`);
+/** Returns the `MessageRange.digest` of a range, given the `contentKey` of its first and last message. */
+export function rangeDigest(firstKey: string, lastKey: string): number {
+  return fingerprint(`${firstKey}\0${lastKey}`);
 }
 
 /** Maximum number of receipts that wait for the disk, which bounds the memory use while the disk is unresponsive. */

@@ -348,7 +348,8 @@ export class Sender implements Timer {
    */
   private costOf(rumor: Rumor, session: Session): number {
     if (!this.parts.peers.hasCapability(session.peer, Capability.bundles)) return 1;
-    return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
+    const bytes = rumor.text.length + (rumor.cluster?.topic?.length ?? 0) + rumor.origin.length + 16;
+    return Math.min(1, bytes / this.parts.settings.maxBundleBytes);
   }
 
   // Acknowledgments, timeouts and retransmission.

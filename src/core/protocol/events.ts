@@ -2,6 +2,7 @@
 // event, so renaming an event or a field changes the digests.
 
 import { type ClusterHeader } from './cluster.js';
+import type { Content } from './content.js';
 import type { JoinRefusalReason, Member, MemberChangeReason } from './member.js';
 import type { PrivateMessage, Rumor, SimpleMessage, Status } from './packet.js';
 import type { Peer } from './peer.js';
@@ -82,7 +83,7 @@ export type GapReason = (typeof GAP_REASONS)[number];
 /** An event that a node emits for logging, metrics and WatchEvents. */
 export type NodeEvent =
   /** The node accepted a message from a client. `destination` is set for a private message. */
-  | { readonly kind: 'client'; readonly text: string; readonly destination: string | undefined }
+  | ({ readonly kind: 'client'; readonly destination: string | undefined } & Content)
   | { readonly kind: 'simple'; readonly message: SimpleMessage; readonly from: Peer }
   /**
    * A rumor arrived. `isNew` is true if the node accepted the rumor. With a strategy that handles rumors in any order,

@@ -23,10 +23,12 @@ export const LIMITS = {
    */
   nameBytes: 255,
   /**
-   * Maximum size of a message that a client sends, in UTF-8 bytes. Nodes of the EPFL course (CS-438) size their receive
-   * buffers for an 8 KiB chunk.
+   * Maximum size of a text or binary payload that a client sends, in bytes. Nodes of the EPFL course (CS-438) size
+   * their receive buffers for an 8 KiB chunk.
    */
   messageBytes: 8_192,
+  /** Maximum length of a topic, in ASCII characters. The topic does not count toward `messageBytes`. */
+  topicLength: 255,
   /** Maximum number of origins that a node tracks. The limit is lower if the process has little memory. */
   origins: 131_072,
   /**

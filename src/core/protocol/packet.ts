@@ -3,6 +3,7 @@
 // Packets are immutable, because one object may be sent to many peers and, in an emulated network, shared by many
 // nodes. Create packets with the factory functions in this file.
 
+import type { ContentAttributes } from './content.js';
 import { LIMITS } from './limits.js';
 
 /** Any packet of the gossip protocol. */
@@ -34,7 +35,7 @@ export interface Rumor {
   readonly origin: string;
   /** Sequence number within the origin, starting at 1. */
   readonly id: number;
-  /** The payload. An empty string marks a route rumor. */
+  /** The payload, with one character per byte if `cluster.isBinary` is set. An empty string marks a route rumor. */
   readonly text: string;
   /** The original encoding of the RumorMessage. Set only if re-encoding the fields would produce different bytes. */
   readonly raw: Uint8Array | undefined;
@@ -43,7 +44,7 @@ export interface Rumor {
 }
 
 /** The additional fields of a rumor that was published in a cluster. */
-export interface ClusterFields {
+export interface ClusterFields extends ContentAttributes {
   /** Publication time according to the origin's clock, in Unix milliseconds. */
   readonly publishedAt: number;
   /** ID of the client request that published the message, or an empty string if the request had none. */
@@ -539,7 +540,32 @@ export function hasVersionVector(packet: Packet): packet is Status {
 /** Returns whether a rumor's encoding ends with a signature field (K1), without verifying the signature. */
 export function hasSignature({ raw }: Pick<Rumor, 'raw'>): boolean {
   // The two-byte tag of field 21 and the length precede the 64 bytes of the signature.
-  return raw?.at(-67) === 0xaa && raw.at(-66) === 0x01 && raw.at(-65) === 64;
+  if (raw?.at(-67) !== 0xaa || raw.at(-66) !== 0x01 || raw.at(-65) !== 64) return false;
+  // A rumor that ends with a 35-byte `next_hash` field can have a payload that imitates these bytes.
+  return raw.at(-35) !== 0xa2 || startsField(raw, raw.length - 67);
+}
+
+/** Returns whether a field starts at `offset` in a valid protobuf encoding. */
+function startsField(raw: Uint8Array, offset: number): boolean {
+  let at = 0;
+  const readVarint = (): number => {
+    let value = 0;
+    for (let weight = 1; at < raw.length; weight *= 128) {
+      const byte = raw[at++] as number;
+      value += (byte & 0x7f) * weight;
+      if (byte < 0x80) break;
+    }
+    return value;
+  };
+  while (at < offset) {
+    const wireType = readVarint() % 8;
+    if (wireType === 0) readVarint();
+    else {
+      const length = wireType === 2 ? readVarint() : wireType === 1 ? 8 : 4;
+      at += length;
+    }
+  }
+  return at === offset;
 }
 
 /** The next ID with which a partial Status declines an origin that its sender has evicted or considers expired. */

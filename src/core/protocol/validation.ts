@@ -1,9 +1,11 @@
 // Stateless validation of received packets and of the messages that clients send.
 
+import { type Content, hasAttributes } from './content.js';
 import { epochOf, hasInvalidEpoch, isEpoch } from './epoch.js';
-import { limitError, PeersterError } from './errors.js';
+import { invalidRequest, limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
+import { escapeInvisibleCharacters } from './names.js';
 import {
   type HistoryMessage,
   type HistoryRange,
@@ -23,6 +25,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
       if (packet.id < 1 || packet.id > LIMITS.maxRumorId) return 'bad-id';
+      if (!hasValidTopic(packet)) return 'malformed';
       return isValidName(packet.origin) ? undefined : 'bad-name';
     case 'private':
     case 'dataRequest':
@@ -64,6 +67,7 @@ export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
 function hasValidEpoch({ origin, text, cluster }: Rumor, isInCluster: boolean): boolean {
   if (hasInvalidEpoch(origin, isInCluster)) return false;
   if (cluster === undefined) return true;
+  if (!isInCluster && hasAttributes({ text, cluster })) return false;
   const { requestId, previous } = cluster;
   if (requestId.length > LIMITS.requestIdLength) return false;
   if (previous === undefined) return true;
@@ -97,12 +101,69 @@ function isValidRange({ origin, firstId, nextId, anchor }: HistoryRange): boolea
   return anchor.origin === origin && anchor.id >= firstId && anchor.id < nextId && validatePacket(anchor) === undefined;
 }
 
+/** Matches the characters of a topic. Characters such as `*`, `>` and `,` are reserved for patterns and lists. */
+const TOPIC_PATTERN = /^[\w./:-]+$/;
+
+/** Returns whether a rumor has no topic, or is a message with a well-formed topic. */
+function hasValidTopic({ text, cluster }: Rumor): boolean {
+  const topic = cluster?.topic;
+  return topic === undefined || (text !== '' && topic.length <= LIMITS.topicLength && TOPIC_PATTERN.test(topic));
+}
+
+/** Throws INVALID_REQUEST if a topic is too long or contains an invalid character. */
+export function validateTopic(topic: string): void {
+  if (topic.length > LIMITS.topicLength)
+    throw limitError(
+      'INVALID_REQUEST',
+      'topicLength',
+      `topic is too long: ${topic.length} characters (limit: ${LIMITS.topicLength})`,
+    );
+  if (!TOPIC_PATTERN.test(topic))
+    throw invalidRequest(
+      `invalid topic "${escapeInvisibleCharacters(topic)}": must consist of ASCII letters, digits, ".", "_", "-", "/" and ":"`,
+    );
+}
+
+/** Returns the error for a topic or a binary payload outside a cluster. */
+export function clusterRequiredError(): PeersterError {
+  return new PeersterError(
+    'INVALID_STATE',
+    'topics and binary payloads require a cluster, because course nodes cannot relay them; start every node with -cluster=NAME, or set "cluster" in the options of the network or library',
+  );
+}
+
+/** Throws INVALID_REQUEST if a private message has a topic or a binary payload. */
+export function checkPrivateContent(content: Content): void {
+  if (hasAttributes(content))
+    throw invalidRequest(
+      'a private message cannot have a topic or a binary payload; send plain text, or publish the message to all nodes',
+    );
+}
+
+/** Throws INVALID_STATE outside a cluster, and INVALID_REQUEST for an invalid topic, if a message has attributes. */
+export function validateAttributes(content: Content, isInCluster: boolean): void {
+  if (!isInCluster && hasAttributes(content)) throw clusterRequiredError();
+  if (content.cluster?.topic !== undefined) validateTopic(content.cluster.topic);
+}
+
+/** Validates a text or binary payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG. */
+export function validatePayload({ text, cluster }: Content): void {
+  if (cluster?.isBinary !== true) return validateMessageText(text);
+  if (text === '') throw new PeersterError('INVALID_TEXT', 'binary payload must not be empty; send at least one byte');
+  if (text.length > LIMITS.messageBytes)
+    throw limitError(
+      'TEXT_TOO_LONG',
+      'messageBytes',
+      `binary payload is too long: ${text.length} bytes (limit: ${LIMITS.messageBytes}); share it as a file instead`,
+    );
+}
+
 /** Returns whether a name may appear in a packet. */
 export function isValidName(name: string): boolean {
   return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
 }
 
-/** Validates a message payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
+/** Validates a text payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
 export function validateMessageText(text: string): void {
   if (text === '')
     throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');

@@ -13,6 +13,7 @@ import { PeersterError } from '../protocol/errors.js';
 import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type ClusterFields, type Rumor, rumor } from '../protocol/packet.js';
+import { indexKey, LogIndex } from './log-index.js';
 
 /** The bounded, append-only log of the messages that a node has accepted. */
 export class MessageLog {
@@ -30,8 +31,8 @@ export class MessageLog {
   private firstPosition = 0;
   /** The entries from before the restart, which precede `entries`. Undefined once all of them have been evicted. */
   private restored: RestoredEntries | undefined;
-  /** Index of the private messages, which are rare compared with rumors and can be listed separately. */
-  private privatePositions: PositionIndex | undefined;
+  /** Undefined until the log has a private message, a gap or a message with a topic. */
+  private index: LogIndex | undefined;
   /** Approximate size of the retained payloads and original encodings, in bytes. Each character counts as one byte. */
   bytes = 0;
   /**
@@ -74,7 +75,7 @@ export class MessageLog {
     this.oldest = restored.start;
     this.firstPosition = restored.end;
     this.bytes = restored.bytes;
-    for (const position of restored.privatePositions) (this.privatePositions ??= new PositionIndex()).add(position);
+    this.index = restored.index;
     this.evictExcess();
   }
 
@@ -86,27 +87,26 @@ export class MessageLog {
     if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
     this.entries = append(this.entries, entry);
     this.bytes += payloadBytes(entry) + extraBytes;
-    if (entry.kind === 'private') (this.privatePositions ??= new PositionIndex()).add(position);
+    const key = indexKey(entry.kind, entry.cluster?.topic);
+    if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
     this.evictExcess();
     return position;
   }
 
   /**
-   * Returns the next position at or after `position` that may contain an entry of `kind`. For private messages, an
-   * index gives the exact position, or `end` if there are no more. Other kinds are not indexed, so `position` is
-   * returned unchanged.
+   * Returns the next position at or after `position` that may contain a selected entry, or `end` if there is none.
+   * Private messages and topics are indexed. For other selections, `position` is returned unchanged. It is also
+   * returned if a selected entry may have been evicted since `position`, so that reading it reports the loss.
    */
-  seek(position: number, kind: LogEntryKind | undefined): number {
-    return kind === 'private' ? Math.min(this.privatePositions?.from(position) ?? this.end, this.end) : position;
+  seek(position: number, { kind, topic }: LogSelection): number {
+    if (kind !== 'private' && topic === undefined) return position;
+    return Math.min(this.index?.from(position, topic) ?? this.end, this.end);
   }
 
-  /**
-   * Returns the last position at or before `position` that may contain an entry of `kind`. For private messages, an
-   * index gives the exact position, or `oldest - 1` if there are no more. Other kinds are not indexed, so `position` is
-   * returned unchanged.
-   */
-  seekBack(position: number, kind: LogEntryKind | undefined): number {
-    return kind === 'private' ? Math.max(this.privatePositions?.upTo(position) ?? -1, this.oldest - 1) : position;
+  /** Like `seek`, but searches backward. Returns `oldest - 1` if there is no selected entry at or before `position`. */
+  seekBack(position: number, { kind, topic }: LogSelection): number {
+    if (kind !== 'private' && topic === undefined) return position;
+    return Math.max(this.index?.upTo(position, topic) ?? -1, this.oldest - 1);
   }
 
   /**
@@ -144,7 +144,8 @@ export class MessageLog {
     while (newest - this.oldest >= this.capacity || (this.bytes > this.byteCapacity && newest > this.oldest)) {
       const position = this.oldest++;
       const entry = this.restored === undefined ? this.takeEntry(position) : this.takeRestored(this.restored, position);
-      if (entry.kind === 'private') this.privatePositions?.discardBelow(position);
+      const key = indexKey(entry.kind, entry.cluster?.topic);
+      if (key !== undefined) this.index?.evict(key, position);
       this.evicted?.push(entry);
       this.listener?.onEvicted(entry);
     }
@@ -173,6 +174,12 @@ export class MessageLog {
 
 export type LogEntryKind = 'rumor' | 'simple' | 'private' | 'gap';
 
+/** The criteria of a reader that the log's index can use. A topic also selects gaps. */
+export interface LogSelection {
+  readonly kind?: LogEntryKind | undefined;
+  readonly topic?: string | undefined;
+}
+
 /** A range of one origin's rumors that a node has skipped and will never deliver. */
 export interface SkippedRange {
   readonly firstId: number;
@@ -199,7 +206,7 @@ export interface LogEntry {
   readonly id: number;
   /** The first skipped ID of a gap. Absent from other entries. */
   readonly firstId?: number | undefined;
-  /** The payload of a message, or the `GapReason` of a gap. */
+  /** The payload of a message (see `Rumor.text`), or the `GapReason` of a gap. */
   readonly text: string;
   /** Name of the recipient if the entry is a private message. */
   readonly destination: string | undefined;
@@ -281,9 +288,9 @@ export interface RumorArchive {
   startAt(origin: string, id: number): void;
 }
 
-/** Returns the approximate size of an entry's payload and request ID, in bytes. */
+/** Returns the approximate size of an entry's payload, topic and request ID, in bytes. */
 function payloadBytes({ text, cluster }: LogEntry): number {
-  return text.length + (cluster?.requestId.length ?? 0);
+  return text.length + (cluster === undefined ? 0 : cluster.requestId.length + (cluster.topic?.length ?? 0));
 }
 
 /** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
@@ -299,39 +306,6 @@ const EVICTED_ENTRY: LogEntry = {
   receivedFrom: undefined,
   at: 0,
 };
-
-/** A sorted index of the positions of one kind of log entry. */
-class PositionIndex {
-  private positions: number[] = [];
-
-  /** Adds a position, which must be greater than all previously added positions. */
-  add(position: number): void {
-    this.positions.push(position);
-  }
-
-  /** Returns the first position at or after `position`, or Infinity if there is none. */
-  from(position: number): number {
-    return this.positions[this.indexOf(position)] ?? Number.POSITIVE_INFINITY;
-  }
-
-  /** Returns the last position at or before `position`, or -1 if there is none. */
-  upTo(position: number): number {
-    return this.positions[this.indexOf(position + 1) - 1] ?? -1;
-  }
-
-  /**
-   * Discards the positions below `position`. To keep the amortized cost constant, the array is trimmed only when more
-   * than half of it is obsolete.
-   */
-  discardBelow(position: number): void {
-    const evictedCount = this.indexOf(position);
-    if (evictedCount * 2 > this.positions.length) this.positions = this.positions.slice(evictedCount);
-  }
-
-  private indexOf(position: number): number {
-    return lowerBound(0, this.positions.length, (index) => (this.positions[index] as number) < position);
-  }
-}
 
 /** A persistent log together with the state that was restored from it. */
 export interface OpenedLog {
@@ -418,7 +392,8 @@ export class RestoredEntries {
   readonly messagesByOrigin = new Map<string, RestoredMessages>();
   /** The ID after each origin's last gap. `messagesByOrigin` contains only the messages that follow that gap. */
   readonly gapEnds = new Map<string, number>();
-  readonly privatePositions: number[] = [];
+  /** The index that the log continues to use. Undefined if no entry is indexed. */
+  index: LogIndex | undefined;
 
   constructor(
     readonly start: number,
@@ -429,12 +404,13 @@ export class RestoredEntries {
 
   /** Adds the next entry to the index. `size` is the entry's `RestoredEntry.size`. */
   add(
-    { kind, origin, id }: { readonly kind: LogEntryKind; readonly origin: string; readonly id: number },
+    { kind, origin, id, topic }: Pick<LogEntry, 'kind' | 'origin' | 'id'> & Pick<LogSelection, 'topic'>,
     size: number,
   ): void {
     const position = this.end++;
     this.bytes += size;
-    if (kind === 'private') this.privatePositions.push(position);
+    const key = indexKey(kind, topic);
+    if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
     if (kind === 'gap') {
       this.gapEnds.set(origin, id + 1);
       this.messagesByOrigin.delete(origin);
@@ -458,7 +434,7 @@ export class RestoredEntries {
 export interface RestoredEntry extends LogEntry {
   /** The rumor's original encoding (`Rumor.raw`), if any. */
   readonly raw: Uint8Array | undefined;
-  /** Combined size of the payload and `raw`, in bytes. */
+  /** Combined size of the payload, the topic and `raw`, in bytes. */
   readonly size: number;
 }
 

@@ -4,6 +4,7 @@
 // Both copies are ordinary rumors, which nodes store and forward. Each node hides the copy that it accepts second.
 
 import { fingerprint } from '../hashing/fingerprint.js';
+import { contentKey } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { LogEntry, MessageLog } from './log.js';
@@ -23,12 +24,13 @@ export class RetryFilter {
       this.add(log.at(position));
   }
 
-  /** Records a log entry. Returns whether an earlier entry had the same node name, request and payload. */
-  add({ origin, text, cluster }: LogEntry): boolean {
+  /** Records a log entry. Returns whether an earlier entry had the same node name, request and content. */
+  add(entry: LogEntry): boolean {
+    const { origin, cluster } = entry;
     if (cluster === undefined || cluster.requestId === '') return false;
     const { requestId, requestIndex } = cluster;
     // The separator is an unpaired surrogate, which a decoded string cannot contain.
-    const key = fingerprint([nodeNameOf(origin), requestId, requestIndex, text].join('\uD800'), this.seed);
+    const key = fingerprint([nodeNameOf(origin), requestId, requestIndex, contentKey(entry)].join('\uD800'), this.seed);
     const isRetry = this.recent.has(key) || this.older.has(key);
     if (this.recent.size >= LIMITS.retryWindow) [this.older, this.recent] = [this.recent, new Set()];
     this.recent.add(key);

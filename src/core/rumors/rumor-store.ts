@@ -13,6 +13,7 @@
 
 import { append } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
+import { hasSameContent } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { hasInvalidEpoch, nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
@@ -463,7 +464,7 @@ export class RumorStore {
     }
     if (rumor.text === '') return 'known';
     const stored = origin.getRecent(rumor.id);
-    if (stored === undefined || stored.text === rumor.text) return 'known';
+    if (stored === undefined || hasSameContent(stored, rumor)) return 'known';
     if (stored.text !== '') {
       if (this.context.outbox.wants('collision')) this.context.outbox.emit({ kind: 'collision', rumor, from });
       return 'collision';
@@ -698,18 +699,18 @@ const MAX_BUFFER_AGE_MS = 1_000;
 /** Returns whether two rumors have the same payload and encoding. A republished message has a different signature. */
 function isSame(one: Rumor, other: Rumor): boolean {
   return (
-    one.text === other.text &&
+    hasSameContent(one, other) &&
     (one.raw === other.raw || (one.raw !== undefined && other.raw !== undefined && bytesEqual(one.raw, other.raw)))
   );
 }
 
 /** Returns the approximate memory use of a buffered out-of-order rumor, including overhead, in bytes. */
-function earlyBytes({ text }: Rumor): number {
-  return text.length + 128;
+function earlyBytes({ text, cluster }: Rumor): number {
+  return text.length + (cluster?.topic?.length ?? 0) + 128;
 }
 
-function sizeOf({ text, raw }: Rumor): number {
-  return text.length + (raw?.length ?? 0);
+function sizeOf({ text, raw, cluster }: Rumor): number {
+  return text.length + (cluster?.topic?.length ?? 0) + (raw?.length ?? 0);
 }
 
 function keyOf(origin: string, id: number): string {

@@ -8,6 +8,7 @@
 // can verify it too.
 
 import { bytesEqual } from '../hashing/hash.js';
+import { hasSameContent } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -262,7 +263,7 @@ export class RumorVerifier {
     const { rumor, from, signature } = arrival;
     const origin = this.rumors.find(rumor.origin);
     const stored = origin?.getRecent(rumor.id);
-    if (origin === undefined || stored === undefined || stored.text === rumor.text)
+    if (origin === undefined || stored === undefined || hasSameContent(stored, rumor))
       return this.handler.handle(rumor, from);
     const isLost = origin.isLost(rumor) && (this.isGenuine(arrival) || this.isAnnouncedByPredecessor(rumor, origin));
     if (isLost) return this.handler.handle(rumor, from);

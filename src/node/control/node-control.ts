@@ -30,6 +30,8 @@ export interface NodeInfo {
 
 /** A read-only view of a node's log, version vector, peers and routes. */
 export interface NodeView {
+  /** Name of the node's cluster, if any. */
+  readonly cluster?: string | undefined;
   readonly log: MessageLog;
   vector(): readonly Want[];
   nextId(origin: string): number;

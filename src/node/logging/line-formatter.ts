@@ -3,6 +3,7 @@
 // line-reader.ts parses them.
 
 import { formatAddress } from '../../core/protocol/address.js';
+import { type Content, formatPayload, toPublicContent } from '../../core/protocol/content.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
@@ -59,16 +60,18 @@ const UNPRINTABLE_GLOBAL = new RegExp(UNPRINTABLE, 'gu');
 const FORMATS: {
   readonly [K in EventKind]?: (event: Extract<NodeEvent, { kind: K }>, lines: LineFormatter) => string;
 } = {
-  client: ({ text, destination }, lines) =>
-    destination === undefined
-      ? formatLine('CLIENT MESSAGE', text) + lines.peerList()
-      : formatLine(`CLIENT MESSAGE ${text} dest ${escapeName(destination)}`),
+  client: (event, lines) =>
+    event.destination === undefined
+      ? formatLine('CLIENT MESSAGE', printablePayload(event)) + lines.peerList()
+      : formatLine(`CLIENT MESSAGE ${event.text} dest ${escapeName(event.destination)}`),
   simple: ({ from, message: { originalName, contents } }, lines) =>
     formatLine(`SIMPLE MESSAGE origin ${escapeName(originalName)} from ${lines.address(from)} contents`, contents) +
     lines.peerList(),
-  rumor: ({ from, rumor: { origin, id, text } }, lines) =>
-    formatLine(`RUMOR origin ${escapeName(nodeNameOf(origin))} from ${lines.address(from)} ID ${id} contents`, text) +
-    lines.peerList(),
+  rumor: ({ from, rumor }, lines) =>
+    formatLine(
+      `RUMOR origin ${escapeName(nodeNameOf(rumor.origin))} from ${lines.address(from)} ID ${rumor.id} contents`,
+      printablePayload(rumor),
+    ) + lines.peerList(),
   status: ({ from, status }, lines) =>
     formatLine(`STATUS from ${lines.address(from)}${formatVector(status)}`) + lines.peerList(),
   mongering: ({ to }, lines) => `MONGERING with ${lines.address(to)}\n`,
@@ -93,6 +96,10 @@ const FORMATS: {
 
 /** The event kinds that can produce output lines. */
 export const PRINTED_EVENT_KINDS: ReadonlySet<EventKind> = new Set(Object.keys(FORMATS) as EventKind[]);
+
+function printablePayload(content: Content): string {
+  return formatPayload(toPublicContent(content));
+}
 
 function isSameList(a: readonly Peer[], b: PeerList): boolean {
   if (a.length !== b.length) return false;

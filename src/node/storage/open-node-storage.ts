@@ -159,7 +159,7 @@ export class LogRestorer implements LogReader {
     if (position === undefined) return void this.routeIds.set(record.origin, record.id + 1);
     if (this.segments.at(-1)?.bytes !== record.bytes) this.segments.push({ position, bytes: record.bytes });
     this.offsets.push(record.at);
-    this.entries.add(record, record.textBytes + record.rawBytes);
+    this.entries.add(record, record.size);
   }
 
   read(position: number): RestoredEntry {
@@ -167,7 +167,7 @@ export class LogRestorer implements LogReader {
     const record = this.record.seek(bytes, this.offsets[position - this.entries.start] as number);
     const { receivedFrom, at, ...message } = record.read();
     const from = receivedFrom === undefined ? undefined : this.peerOf(receivedFrom);
-    return { ...message, receivedFrom: from, at: this.clock.fromWall(at), size: record.textBytes + record.rawBytes };
+    return { ...message, receivedFrom: from, at: this.clock.fromWall(at), size: record.size };
   }
 
   release(position: number): void {

@@ -422,7 +422,8 @@ async function awaitMessage(
  */
 function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
   const tokens = parseResumeTokens(pageToken, (name) => engine.find(name) !== undefined);
-  const wanted = toEntryFilter(filter);
+  // Outside a cluster, the watch that accompanies this call refuses a topic.
+  const wanted = toEntryFilter(filter, true);
   const scanned: number[] = [];
   const hasMore = (): boolean =>
     engine.names.some((name, node) => {

@@ -16,7 +16,7 @@ import { getNodeIdentity, getVersionVector, toCountersMessage } from '../../api/
 import { checkPathScope, getShareContent, readUploadData } from '../../api/methods/files.js';
 import { awaitRumors, listMessages, watchRumors } from '../../api/methods/messages.js';
 import { listPeers, listRoutes } from '../../api/methods/peers.js';
-import type { PublishListener } from '../../api/methods/send.js';
+import { type PublishListener, readContent } from '../../api/methods/send.js';
 import { watchEvents } from '../../api/methods/watch-events.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
@@ -27,7 +27,6 @@ import { HashTreeBuilder } from '../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../core/hashing/hash.js';
 import { MIN_EVIDENCE_AGE_MS } from '../../core/peers/reachability.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { validateMessageText } from '../../core/protocol/validation.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
@@ -114,7 +113,8 @@ function createMessageSender(
 ): (request: api.SendMessageRequest) => Promise<api.SendMessageResponse> {
   const responses = new IdempotencyCache<api.SendMessageResponse>();
   return async (request) => {
-    const { text, destination, requestId, minReplicas } = request;
+    const { destination, requestId, minReplicas } = request;
+    const { text } = readContent(request, false);
     if (minReplicas > 1)
       throw apiError(
         'UNSUPPORTED',
@@ -132,13 +132,12 @@ async function publish(
   onPublish: PublishListener,
 ): Promise<api.SendMessageResponse> {
   const { text, destination } = request;
-  validateMessageText(text);
   if (text.includes('\0'))
     throw new PeersterError(
       'INVALID_TEXT',
       'the message contains a NUL character, which cannot be passed as a command-line argument',
     );
-  onPublish({ ...request, texts: [text] });
+  onPublish({ ...request, messages: [{ text }] });
   let id = 0;
   if (destination === '') id = await node.publish(text);
   else await node.callClient({ text, dest: destination });

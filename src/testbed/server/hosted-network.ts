@@ -10,6 +10,7 @@ import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/nod
 import { createNodeService } from '../../api/node-service.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { ServiceContext } from '../../api/service-context.js';
+import { hasAttributes } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -458,9 +459,10 @@ function recordCommands(
   history: CommandHistory,
   createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
-  const service = createService(({ texts, destination, minReplicas }) => {
+  const service = createService(({ messages, destination, minReplicas }) => {
     if (destination !== '' || minReplicas > 1) return;
-    for (const text of texts) history.add({ $case: 'publish', value: { node, text } });
+    if (messages.some(hasAttributes)) history.omit(`a message with a topic or a binary payload from ${node}`);
+    else for (const { text } of messages) history.add({ $case: 'publish', value: { node, text } });
   });
   return {
     ...service,

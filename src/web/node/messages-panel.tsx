@@ -4,6 +4,7 @@
 import { useSignal } from '@preact/signals';
 import { Component } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
+import { formatPayload } from '../../core/protocol/content.js';
 import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
@@ -149,7 +150,7 @@ function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) 
   const isNew = newest !== undefined && newest !== first.current;
   return (
     <p class="visually-hidden" role="status">
-      {isNew && `${newest.origin}: ${newest.text}`}
+      {isNew && `${newest.origin}: ${formatPayload(newest)}`}
     </p>
   );
 }
@@ -216,7 +217,11 @@ class MessageRow extends Component<MessageRowProps> {
     return next.message !== this.props.message || next.via !== this.props.via || next.isOwn !== this.props.isOwn;
   }
 
-  override render({ message: { origin, epoch, id, text, acceptTime, kind, gap }, isOwn, via }: MessageRowProps) {
+  override render({
+    message: { origin, epoch, id, text, data, topic, acceptTime, kind, gap },
+    isOwn,
+    via,
+  }: MessageRowProps) {
     if (gap !== undefined)
       return (
         <li class="message">
@@ -234,6 +239,7 @@ class MessageRow extends Component<MessageRowProps> {
           {kind === MessageKind.RUMOR && (
             <span title={`Message ${id} from ${formatOrigin(originOf({ origin, epoch }))}`}>#{id}</span>
           )}{' '}
+          {topic !== '' && <span title="Topic">on {topic} </span>}
           {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}{' '}
           {via !== '' && (
             <span>
@@ -242,6 +248,7 @@ class MessageRow extends Component<MessageRowProps> {
           )}
         </p>
         <p class="text" dir="auto">
+          {data !== undefined && <code>{formatPayload({ text, data })}</code>}
           {splitLinks(escapeInvisible(text)).map((part) =>
             part.isLink ? (
               <a href={part.text} target="_blank" rel="noopener noreferrer nofollow">

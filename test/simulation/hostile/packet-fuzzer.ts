@@ -47,6 +47,9 @@ const BOUNDARY_VALUES = [
 /** Valid and malformed epochs. There are few, so that generated messages name each other's epochs. */
 const EPOCHS = ['0'.repeat(16), 'a'.repeat(16), 'f'.repeat(16), 'F'.repeat(16), 'abc', '0'.repeat(17)];
 
+/** Valid topics, followed by malformed topics. */
+const TOPICS = ['', 'a', 'b/c', 'x'.repeat(LIMITS.topicLength), 'x'.repeat(LIMITS.topicLength + 1), '\u001b[2J'];
+
 const TEXT_FIELDS = new Set(['text', 'contents', 'keywords']);
 const REPEATED_FIELDS = new Set([
   'want',
@@ -207,6 +210,7 @@ export class PacketFuzzer {
    */
   private nameFor(field: string): string {
     if (field === 'route' && this.isSilent) return '';
+    if (field === 'topic') return this.pick(TOPICS);
     if (field === 'epoch') return this.pick(EPOCHS);
     if (field === 'origin' && this.random.chance(0.1)) return joinOrigin(this.pick(this.names), this.pick(EPOCHS));
     if (this.random.chance(0.3)) return this.pick(this.names);

@@ -100,9 +100,14 @@ def links_across(groups: Iterable[Nodes], one_way: bool) -> npb.LinkSelection:
     return npb.LinkSelection(groups=[*selections, *remainder], one_way=one_way)
 
 
-def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef) -> pb.MessageFilter:
+def binary_payload(payload: bytes) -> bytes:
+    """Copies a bytes-like object. Unlike ``bytes(payload)``, raises TypeError for an integer or a list."""
+    return memoryview(payload).tobytes()
+
+
+def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef, topic: str) -> pb.MessageFilter:
     kind_value = enum_value("kind", MessageKind, pb.MessageKind, kind)
-    return pb.MessageFilter(origin=name(origin), kind=kind_value, conversation=name(conversation))
+    return pb.MessageFilter(origin=name(origin), kind=kind_value, conversation=name(conversation), topic=topic)
 
 
 def event_kinds(kinds: Iterable[str]) -> list[pb.EventKind.ValueType]:

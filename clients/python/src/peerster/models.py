@@ -52,7 +52,9 @@ class Message:
         kind: Delivery mode.
         origin: Name of the node that published the message.
         id: Sequence number within the origin, starting at 1. 0 for simple and private messages.
-        text: Payload. Empty for a gap.
+        text: Payload of a text message. Empty for a binary message and for a gap.
+        data: Payload of a binary message, otherwise None.
+        topic: Topic of the message. Empty if it has none.
         gap: Skipped rumors of ``origin`` if ``kind`` is ``GAP``, otherwise None.
         received_from: Address of the peer that first delivered the message. Empty if this node published it.
         accept_time: Time at which this node accepted the message.
@@ -76,6 +78,8 @@ class Message:
     resume_token: str
     node: str
     epoch: str | None
+    data: bytes | None = None
+    topic: str = ""
 
     def __repr__(self) -> str:
         node = f", node={self.node!r}" if self.node else ""
@@ -83,7 +87,9 @@ class Message:
         header = f"kind={self.kind!r}, origin={self.origin!r}, id={self.id}"
         if self.gap is not None:
             return f"Message({header}, gap={self.gap!r}{node})"
-        return f"Message({header}, text={self.text!r}{destination}{node})"
+        topic = f", topic={self.topic!r}" if self.topic else ""
+        payload = f"text={self.text!r}" if self.data is None else f"data={self.data!r}"
+        return f"Message({header}{topic}, {payload}{destination}{node})"
 
 
 @dataclass(frozen=True)
@@ -398,7 +404,9 @@ class TraceEvent:
         peer: Address of the peer involved.
         origin: Origin of the message. For DOWNLOADING and FOUND, the node that has the file.
         id: ID of the rumor.
-        text: Payload of the message.
+        text: Payload of a text message.
+        data: Payload of a binary message, otherwise None.
+        topic: Topic of the message.
         accepted: For RUMOR, true if the rumor was new and the node accepted it.
         heads: For COIN, true if mongering continues.
         version_vector: For STATUS, the received version vector.
@@ -422,6 +430,8 @@ class TraceEvent:
     origin: str
     id: int
     text: str
+    data: bytes | None
+    topic: str
     gap: Gap | None
     accepted: bool
     heads: bool

@@ -146,7 +146,10 @@ export interface RumorMessage {
   id?:
     | number
     | undefined;
-  /** The message payload. A rumor with an empty payload is a route rumor, which only announces a route to the origin. */
+  /**
+   * The message payload, unless `data` is set. A rumor without a payload is a route rumor, which only announces a route
+   * to the origin.
+   */
   text?:
     | string
     | undefined;
@@ -193,7 +196,14 @@ export interface RumorMessage {
    * Set if the rumor was published in a cluster. In a signed rumor, this field precedes fields 16 to 21. This field is
    * a Peerster extension.
    */
-  cluster: ClusterFields | undefined;
+  cluster:
+    | ClusterFields
+    | undefined;
+  /**
+   * A binary payload of at least one byte. Valid only together with `cluster` and an empty `text`. In a signed rumor,
+   * this field precedes fields 16 to 21. This field is a Peerster extension.
+   */
+  data?: Uint8Array | undefined;
 }
 
 /**
@@ -214,7 +224,11 @@ export interface ClusterFields {
     | number
     | undefined;
   /** Set in the first message of an epoch if the node has an earlier epoch on disk. */
-  previous: PreviousEpoch | undefined;
+  previous:
+    | PreviousEpoch
+    | undefined;
+  /** The topic of the message. Omitted if the message has none. */
+  topic?: string | undefined;
 }
 
 /** The epoch in which a node last published before it restarted, according to the node's disk. */
@@ -1308,6 +1322,7 @@ function createBaseRumorMessage(): RumorMessage {
     nextHash: undefined,
     signature: undefined,
     cluster: undefined,
+    data: undefined,
   };
 }
 
@@ -1342,6 +1357,9 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     }
     if (message.cluster !== undefined) {
       ClusterFields.encode(message.cluster, writer.uint32(178).fork()).join();
+    }
+    if (message.data !== undefined) {
+      writer.uint32(186).bytes(message.data);
     }
     return writer;
   },
@@ -1439,6 +1457,14 @@ export const RumorMessage: MessageFns<RumorMessage> = {
             message.cluster = ClusterFields.decode(reader, reader.uint32());
             continue;
           }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1479,6 +1505,7 @@ export const RumorMessage: MessageFns<RumorMessage> = {
         : undefined,
       signature: isSet(object.signature) ? bytesFromBase64(object.signature) : undefined,
       cluster: isSet(object.cluster) ? ClusterFields.fromJSON(object.cluster) : undefined,
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
     };
   },
 
@@ -1514,6 +1541,9 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     if (message.cluster !== undefined) {
       obj.cluster = ClusterFields.toJSON(message.cluster);
     }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
     return obj;
   },
 
@@ -1534,12 +1564,19 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     message.cluster = (object.cluster !== undefined && object.cluster !== null)
       ? ClusterFields.fromPartial(object.cluster)
       : undefined;
+    message.data = object.data ?? undefined;
     return message;
   },
 };
 
 function createBaseClusterFields(): ClusterFields {
-  return { publishedAt: undefined, requestId: undefined, requestIndex: undefined, previous: undefined };
+  return {
+    publishedAt: undefined,
+    requestId: undefined,
+    requestIndex: undefined,
+    previous: undefined,
+    topic: undefined,
+  };
 }
 
 export const ClusterFields: MessageFns<ClusterFields> = {
@@ -1558,6 +1595,9 @@ export const ClusterFields: MessageFns<ClusterFields> = {
     }
     if (message.previous !== undefined) {
       PreviousEpoch.encode(message.previous, writer.uint32(34).fork()).join();
+    }
+    if (message.topic !== undefined) {
+      writer.uint32(42).string(message.topic);
     }
     return writer;
   },
@@ -1607,6 +1647,14 @@ export const ClusterFields: MessageFns<ClusterFields> = {
             message.previous = PreviousEpoch.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1637,6 +1685,7 @@ export const ClusterFields: MessageFns<ClusterFields> = {
         ? globalThis.Number(object.request_index)
         : undefined,
       previous: isSet(object.previous) ? PreviousEpoch.fromJSON(object.previous) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : undefined,
     };
   },
 
@@ -1654,6 +1703,9 @@ export const ClusterFields: MessageFns<ClusterFields> = {
     if (message.previous !== undefined) {
       obj.previous = PreviousEpoch.toJSON(message.previous);
     }
+    if (message.topic !== undefined) {
+      obj.topic = message.topic;
+    }
     return obj;
   },
 
@@ -1670,6 +1722,7 @@ export const ClusterFields: MessageFns<ClusterFields> = {
     message.previous = (object.previous !== undefined && object.previous !== null)
       ? PreviousEpoch.fromPartial(object.previous)
       : undefined;
+    message.topic = object.topic ?? undefined;
     return message;
   },
 };

@@ -592,8 +592,17 @@ export interface NodeMessage {
    * For a gap, this is the last skipped ID.
    */
   id: number;
-  /** The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log. */
+  /**
+   * The payload of a text message. Empty for a binary message and for a gap. Route rumors have no payload and do not
+   * appear in the log.
+   */
   text: string;
+  /** The payload of a binary message. Unset for a text message and for a gap. */
+  data?:
+    | Uint8Array
+    | undefined;
+  /** The topic of the message. Empty if the message has none. */
+  topic: string;
   /**
    * The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
    * a message, and precedes the origin's later messages in the log.
@@ -823,18 +832,34 @@ export interface NodeStorage {
 
 /** Request message for NodeService.SendMessage. */
 export interface SendMessageRequest {
-  /** Required. The message payload, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved. */
+  /**
+   * The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+   * Exactly one of `text` and `data` is required.
+   */
   text: string;
+  /**
+   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+   * `destination`.
+   */
+  data?:
+    | Uint8Array
+    | undefined;
+  /**
+   * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+   * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+   * Requires a cluster, and cannot be combined with `destination`.
+   */
+  topic: string;
   /**
    * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
    * nodes.
    */
   destination: string;
   /**
-   * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
-   * returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
-   * and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs returns a new
-   * rumor ID, but no node delivers the message twice within its last 65,536 messages.
+   * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
+   * destination returns the original response and does not publish the message again. The node keeps the last 4,096
+   * request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
+   * returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
    */
   requestId: string;
   /**
@@ -862,12 +887,19 @@ export interface SendMessageResponse {
 
 /** Request message for NodeService.BatchSendMessages. */
 export interface BatchSendMessagesRequest {
-  /** Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB. */
-  texts: string[];
   /**
-   * Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
-   * texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
-   * node keeps for this method and SendMessage together.
+   * The payloads of 1 to 1,000 text messages, each 1 to 8,192 bytes of UTF-8. Exactly one of `texts` and `data` is
+   * required. The whole request must fit in 4 MiB.
+   */
+  texts: string[];
+  /** The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster. */
+  data: Uint8Array[];
+  /** Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster. */
+  topic: string;
+  /**
+   * Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
+   * payloads and topic returns the original response and publishes nothing. A batch counts as one of the 4,096 request
+   * IDs that the node keeps for this method and SendMessage together.
    */
   requestId: string;
   /**
@@ -883,7 +915,7 @@ export interface BatchSendMessagesRequest {
 export interface BatchSendMessagesResponse {
   /** The name of the node that published the messages. */
   origin: string;
-  /** The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode. */
+  /** The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode. */
   firstId: number;
   /** The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode. */
   lastId: number;
@@ -907,6 +939,11 @@ export interface MessageFilter {
    * `kind` must be unset or MESSAGE_KIND_PRIVATE.
    */
   conversation: string;
+  /**
+   * Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
+   * topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+   */
+  topic: string;
 }
 
 /** Request message for NodeService.ListMessages. */
@@ -1449,8 +1486,17 @@ export interface TraceEvent {
   gap:
     | Gap
     | undefined;
-  /** The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. */
+  /**
+   * The payload of the rumor or message, unless `data` is set. For EVENT_KIND_DOWNLOAD_FAILED, this is the error
+   * message.
+   */
   text: string;
+  /** The payload of a binary message. */
+  data?:
+    | Uint8Array
+    | undefined;
+  /** The topic of the message. Empty if the message has none. */
+  topic: string;
   /** True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED. */
   accepted: boolean;
   /** True if the coin came up heads, which means that the node continues mongering the rumor. Set for EVENT_KIND_COIN. */
@@ -1606,6 +1652,8 @@ function createBaseNodeMessage(): NodeMessage {
     origin: "",
     id: 0,
     text: "",
+    data: undefined,
+    topic: "",
     gap: undefined,
     receivedFrom: "",
     acceptTime: undefined,
@@ -1630,6 +1678,12 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     }
     if (message.text !== "") {
       writer.uint32(34).string(message.text);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(98).bytes(message.data);
+    }
+    if (message.topic !== "") {
+      writer.uint32(106).string(message.topic);
     }
     if (message.gap !== undefined) {
       Gap.encode(message.gap, writer.uint32(162).fork()).join();
@@ -1704,6 +1758,22 @@ export const NodeMessage: MessageFns<NodeMessage> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.topic = reader.string();
             continue;
           }
           case 20: {
@@ -1788,6 +1858,8 @@ export const NodeMessage: MessageFns<NodeMessage> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
       gap: isSet(object.gap) ? Gap.fromJSON(object.gap) : undefined,
       receivedFrom: isSet(object.receivedFrom)
         ? globalThis.String(object.receivedFrom)
@@ -1825,6 +1897,12 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     if (message.text !== "") {
       obj.text = message.text;
     }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
     if (message.gap !== undefined) {
       obj.gap = Gap.toJSON(message.gap);
     }
@@ -1861,6 +1939,8 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
     message.text = object.text ?? "";
+    message.data = object.data ?? undefined;
+    message.topic = object.topic ?? "";
     message.gap = (object.gap !== undefined && object.gap !== null) ? Gap.fromPartial(object.gap) : undefined;
     message.receivedFrom = object.receivedFrom ?? "";
     message.acceptTime = (object.acceptTime !== undefined && object.acceptTime !== null)
@@ -3314,13 +3394,19 @@ export const NodeStorage: MessageFns<NodeStorage> = {
 };
 
 function createBaseSendMessageRequest(): SendMessageRequest {
-  return { text: "", destination: "", requestId: "", minReplicas: 0, timeout: undefined };
+  return { text: "", data: undefined, topic: "", destination: "", requestId: "", minReplicas: 0, timeout: undefined };
 }
 
 export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   encode(message: SendMessageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.text !== "") {
       writer.uint32(10).string(message.text);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(50).bytes(message.data);
+    }
+    if (message.topic !== "") {
+      writer.uint32(58).string(message.topic);
     }
     if (message.destination !== "") {
       writer.uint32(18).string(message.destination);
@@ -3356,6 +3442,22 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.topic = reader.string();
             continue;
           }
           case 2: {
@@ -3405,6 +3507,8 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   fromJSON(object: any): SendMessageRequest {
     return {
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
       destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
       requestId: isSet(object.requestId)
         ? globalThis.String(object.requestId)
@@ -3424,6 +3528,12 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     const obj: any = {};
     if (message.text !== "") {
       obj.text = message.text;
+    }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
     }
     if (message.destination !== "") {
       obj.destination = message.destination;
@@ -3446,6 +3556,8 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   fromPartial(object: DeepPartial<SendMessageRequest>): SendMessageRequest {
     const message = createBaseSendMessageRequest();
     message.text = object.text ?? "";
+    message.data = object.data ?? undefined;
+    message.topic = object.topic ?? "";
     message.destination = object.destination ?? "";
     message.requestId = object.requestId ?? "";
     message.minReplicas = object.minReplicas ?? 0;
@@ -3578,13 +3690,19 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
 };
 
 function createBaseBatchSendMessagesRequest(): BatchSendMessagesRequest {
-  return { texts: [], requestId: "", minReplicas: 0, timeout: undefined };
+  return { texts: [], data: [], topic: "", requestId: "", minReplicas: 0, timeout: undefined };
 }
 
 export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
   encode(message: BatchSendMessagesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.texts) {
       writer.uint32(10).string(v!);
+    }
+    for (const v of message.data) {
+      writer.uint32(42).bytes(v!);
+    }
+    if (message.topic !== "") {
+      writer.uint32(50).string(message.topic);
     }
     if (message.requestId !== "") {
       writer.uint32(18).string(message.requestId);
@@ -3617,6 +3735,22 @@ export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
             }
 
             message.texts.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.data.push(reader.bytes());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.topic = reader.string();
             continue;
           }
           case 2: {
@@ -3658,6 +3792,8 @@ export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
   fromJSON(object: any): BatchSendMessagesRequest {
     return {
       texts: globalThis.Array.isArray(object?.texts) ? object.texts.map((e: any) => globalThis.String(e)) : [],
+      data: globalThis.Array.isArray(object?.data) ? object.data.map((e: any) => bytesFromBase64(e)) : [],
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
       requestId: isSet(object.requestId)
         ? globalThis.String(object.requestId)
         : isSet(object.request_id)
@@ -3677,6 +3813,12 @@ export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
     if (message.texts?.length) {
       obj.texts = message.texts;
     }
+    if (message.data?.length) {
+      obj.data = message.data.map((e) => base64FromBytes(e));
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
     if (message.requestId !== "") {
       obj.requestId = message.requestId;
     }
@@ -3695,6 +3837,8 @@ export const BatchSendMessagesRequest: MessageFns<BatchSendMessagesRequest> = {
   fromPartial(object: DeepPartial<BatchSendMessagesRequest>): BatchSendMessagesRequest {
     const message = createBaseBatchSendMessagesRequest();
     message.texts = object.texts?.map((e) => e) || [];
+    message.data = object.data?.map((e) => e) || [];
+    message.topic = object.topic ?? "";
     message.requestId = object.requestId ?? "";
     message.minReplicas = object.minReplicas ?? 0;
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
@@ -3850,7 +3994,7 @@ export const BatchSendMessagesResponse: MessageFns<BatchSendMessagesResponse> = 
 };
 
 function createBaseMessageFilter(): MessageFilter {
-  return { origin: "", kind: 0, conversation: "" };
+  return { origin: "", kind: 0, conversation: "", topic: "" };
 }
 
 export const MessageFilter: MessageFns<MessageFilter> = {
@@ -3863,6 +4007,9 @@ export const MessageFilter: MessageFns<MessageFilter> = {
     }
     if (message.conversation !== "") {
       writer.uint32(26).string(message.conversation);
+    }
+    if (message.topic !== "") {
+      writer.uint32(34).string(message.topic);
     }
     return writer;
   },
@@ -3904,6 +4051,14 @@ export const MessageFilter: MessageFns<MessageFilter> = {
             message.conversation = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3921,6 +4076,7 @@ export const MessageFilter: MessageFns<MessageFilter> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       kind: isSet(object.kind) ? messageKindFromJSON(object.kind) : 0,
       conversation: isSet(object.conversation) ? globalThis.String(object.conversation) : "",
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
     };
   },
 
@@ -3935,6 +4091,9 @@ export const MessageFilter: MessageFns<MessageFilter> = {
     if (message.conversation !== "") {
       obj.conversation = message.conversation;
     }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
     return obj;
   },
 
@@ -3946,6 +4105,7 @@ export const MessageFilter: MessageFns<MessageFilter> = {
     message.origin = object.origin ?? "";
     message.kind = object.kind ?? 0;
     message.conversation = object.conversation ?? "";
+    message.topic = object.topic ?? "";
     return message;
   },
 };
@@ -8394,6 +8554,8 @@ function createBaseTraceEvent(): TraceEvent {
     id: 0,
     gap: undefined,
     text: "",
+    data: undefined,
+    topic: "",
     accepted: false,
     heads: false,
     versionVector: [],
@@ -8433,6 +8595,12 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     }
     if (message.text !== "") {
       writer.uint32(50).string(message.text);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(250).bytes(message.data);
+    }
+    if (message.topic !== "") {
+      writer.uint32(258).string(message.topic);
     }
     if (message.accepted !== false) {
       writer.uint32(56).bool(message.accepted);
@@ -8549,6 +8717,22 @@ export const TraceEvent: MessageFns<TraceEvent> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.topic = reader.string();
             continue;
           }
           case 7: {
@@ -8684,6 +8868,8 @@ export const TraceEvent: MessageFns<TraceEvent> = {
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
       gap: isSet(object.gap) ? Gap.fromJSON(object.gap) : undefined,
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
       accepted: isSet(object.accepted) ? globalThis.Boolean(object.accepted) : false,
       heads: isSet(object.heads) ? globalThis.Boolean(object.heads) : false,
       versionVector: globalThis.Array.isArray(object?.versionVector)
@@ -8748,6 +8934,12 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     if (message.text !== "") {
       obj.text = message.text;
     }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
     if (message.accepted !== false) {
       obj.accepted = message.accepted;
     }
@@ -8805,6 +8997,8 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     message.id = object.id ?? 0;
     message.gap = (object.gap !== undefined && object.gap !== null) ? Gap.fromPartial(object.gap) : undefined;
     message.text = object.text ?? "";
+    message.data = object.data ?? undefined;
+    message.topic = object.topic ?? "";
     message.accepted = object.accepted ?? false;
     message.heads = object.heads ?? false;
     message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
@@ -8961,11 +9155,12 @@ export const NodeServiceDefinition = {
      *
      * Errors:
      *
-     * - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-     * - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+     * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+     * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
      * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-     * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-     *   or simple message.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+     *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
      * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -8991,11 +9186,13 @@ export const NodeServiceDefinition = {
      *
      * Errors:
      *
-     * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-     * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+     * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+     *   counts from 0.
+     * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
      * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
      * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-     *   long, or `min_replicas` is greater than 1 in simple mode.
+     *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+     * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
      *   that would have no ID.
@@ -9024,6 +9221,7 @@ export const NodeServiceDefinition = {
      *   `newest_first` are set.
      * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
      *   a different log. Metadata: `oldestOffset`.
+     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
      */
     listMessages: {
       name: "ListMessages",
@@ -9047,6 +9245,7 @@ export const NodeServiceDefinition = {
      * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
      * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
      * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+     * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
      */
     watchRumors: {
       name: "WatchRumors",
@@ -9370,11 +9569,12 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * Errors:
    *
-   * - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+   * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-   *   or simple message.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -9396,11 +9596,13 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * Errors:
    *
-   * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+   * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+   *   counts from 0.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-   *   long, or `min_replicas` is greater than 1 in simple mode.
+   *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
@@ -9425,6 +9627,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   `newest_first` are set.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
    *   a different log. Metadata: `oldestOffset`.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   listMessages(
     request: ListMessagesRequest,
@@ -9444,6 +9647,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   watchRumors(
     request: WatchRumorsRequest,
@@ -9682,11 +9886,12 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * Errors:
    *
-   * - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+   * - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-   *   or simple message.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -9708,11 +9913,13 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * Errors:
    *
-   * - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+   * - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+   *   counts from 0.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-   *   long, or `min_replicas` is greater than 1 in simple mode.
+   *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+   * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
@@ -9737,6 +9944,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   `newest_first` are set.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
    *   a different log. Metadata: `oldestOffset`.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   listMessages(
     request: DeepPartial<ListMessagesRequest>,
@@ -9756,6 +9964,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+   * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
   watchRumors(
     request: DeepPartial<WatchRumorsRequest>,

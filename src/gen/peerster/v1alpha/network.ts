@@ -2064,10 +2064,17 @@ export interface NetworkRumor {
   /** The name of the node that published the rumor. Empty if the publication was not observed. */
   node: string;
   /**
-   * The message payload. Empty if the server cannot read the payload, for example because the publisher is down or is a
-   * separate process. In that case, call ListMessages on a node that has the rumor.
+   * The payload of a text message. `text`, `data` and `topic` are all empty if the server cannot read the message, for
+   * example because the publisher is down or is a separate process. In that case, call ListMessages on a node that has
+   * the rumor.
    */
   text: string;
+  /** The payload of a binary message. */
+  data?:
+    | Uint8Array
+    | undefined;
+  /** The topic of the message. Empty if the message has none. */
+  topic: string;
   /** The network time at which the rumor was published. Unset if the publication was not observed. */
   publishTime:
     | Duration
@@ -13239,7 +13246,17 @@ export const Obstacle: MessageFns<Obstacle> = {
 };
 
 function createBaseNetworkRumor(): NetworkRumor {
-  return { origin: "", id: 0, node: "", text: "", publishTime: undefined, replicaCount: 0, epoch: undefined };
+  return {
+    origin: "",
+    id: 0,
+    node: "",
+    text: "",
+    data: undefined,
+    topic: "",
+    publishTime: undefined,
+    replicaCount: 0,
+    epoch: undefined,
+  };
 }
 
 export const NetworkRumor: MessageFns<NetworkRumor> = {
@@ -13255,6 +13272,12 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     }
     if (message.text !== "") {
       writer.uint32(34).string(message.text);
+    }
+    if (message.data !== undefined) {
+      writer.uint32(58).bytes(message.data);
+    }
+    if (message.topic !== "") {
+      writer.uint32(66).string(message.topic);
     }
     if (message.publishTime !== undefined) {
       Duration.encode(message.publishTime, writer.uint32(42).fork()).join();
@@ -13313,6 +13336,22 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
             message.text = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
           case 5: {
             if (tag !== 42) {
               break;
@@ -13355,6 +13394,8 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       text: isSet(object.text) ? globalThis.String(object.text) : "",
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
       publishTime: isSet(object.publishTime)
         ? Duration.fromJSON(object.publishTime)
         : isSet(object.publish_time)
@@ -13383,6 +13424,12 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     if (message.text !== "") {
       obj.text = message.text;
     }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
     if (message.publishTime !== undefined) {
       obj.publishTime = Duration.toJSON(message.publishTime);
     }
@@ -13404,6 +13451,8 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     message.id = object.id ?? 0;
     message.node = object.node ?? "";
     message.text = object.text ?? "";
+    message.data = object.data ?? undefined;
+    message.topic = object.topic ?? "";
     message.publishTime = (object.publishTime !== undefined && object.publishTime !== null)
       ? Duration.fromPartial(object.publishTime)
       : undefined;

@@ -217,7 +217,7 @@ export class LogArchive implements RumorArchive {
       if (run === undefined || record.id <= (run.rumors.at(-1)?.id ?? run.from - 1)) return true;
       const { id, text, raw, cluster } = record.read();
       run.rumors.push(rumor(run.origin, id, text, raw, cluster));
-      run.bytes += record.textBytes + record.rawBytes + RUMOR_OVERHEAD_BYTES;
+      run.bytes += record.size + RUMOR_OVERHEAD_BYTES;
       if (run.bytes >= maxRunBytes) unfinished.delete(run.origin);
       return unfinished.size > 0;
     });

@@ -1,14 +1,16 @@
 // Encodes and decodes the records of the on-disk log. Each record consists of an 8-byte frame and a body. The frame
 // contains the length and a CRC-32 checksum, so that torn writes and corruption can be detected.
 
+import { toByteString } from '../../../core/protocol/content.js';
 import type { ClusterFields } from '../../../core/protocol/packet.js';
 import type { LogEntry, LogEntryKind } from '../../../core/rumors/log.js';
-import { CLUSTER_FIELDS_TAG, readClusterFields, writeClusterFields } from '../../../wire/cluster-fields.js';
+import { CLUSTER_FIELDS_TAG, readClusterFields, readTopic, writeClusterFields } from '../../../wire/cluster-fields.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
   ProtobufReader,
   WireType,
+  writeByteStringField,
   writeBytesField,
   writeTextField,
   writeUintField,
@@ -56,6 +58,9 @@ export interface SegmentStart {
   readonly snapshotRecords: number;
 }
 
+/** The two-byte tag of field 24, which replaces the text (field 3) in the record of a binary message. */
+const DATA_TAG = 0xc2;
+
 const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private', 'gap'];
 
 /**
@@ -77,7 +82,10 @@ function writeMessage(target: Uint8Array, message: StoredMessage, metadata: read
   const { kind, origin, id, text, raw, destination, receivedFrom } = message;
   let end = writeTextField(target, 0, 0x0a, origin);
   end = writeUintField(target, end, 0x10, id);
-  end = writeTextField(target, end, 0x1a, text);
+  end =
+    message.cluster?.isBinary === true
+      ? writeByteStringField(target, end, DATA_TAG, text)
+      : writeTextField(target, end, 0x1a, text);
   if (kind !== 'rumor') end = writeUintField(target, end, 0x20, KINDS.indexOf(kind));
   if (destination !== undefined) end = writeTextField(target, end, 0x2a, destination);
   if (receivedFrom !== undefined) end = writeTextField(target, end, 0x32, receivedFrom);
@@ -102,6 +110,7 @@ function readMessage(reader: ProtobufReader): StoredMessage {
   let firstId: number | undefined;
   let cluster: ClusterFields | undefined;
   let isRetry: boolean | undefined;
+  let data: Uint8Array | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) origin = reader.name();
@@ -115,7 +124,12 @@ function readMessage(reader: ProtobufReader): StoredMessage {
     else if (tag === 0x78) firstId = reader.uint32();
     else if (tag === 0xb8) isRetry = reader.uint32() !== 0;
     else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
+    else if (tag === DATA_TAG) data = reader.view();
     else reader.skip(tag, 0);
+  }
+  if (data !== undefined && cluster !== undefined) {
+    text = toByteString(data);
+    cluster = { ...cluster, isBinary: true };
   }
   return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw, cluster, isRetry };
 }
@@ -210,7 +224,8 @@ export class MessageRecord {
   kind: LogEntryKind = 'rumor';
   origin = '';
   id = 0;
-  /** Size of the message text, in bytes. A size of 0 indicates a route rumor. */
+  topic: string | undefined = undefined;
+  /** Size of the text or binary payload, in bytes. A size of 0 indicates a route rumor. */
   textBytes = 0;
   /** Size of the message's `raw` field, in bytes. */
   rawBytes = 0;
@@ -226,13 +241,15 @@ export class MessageRecord {
     this.bytes = reader.bytes;
     this.at = reader.offset;
     this.origin = '';
+    this.topic = undefined;
     let kind = 0;
     this.id = this.textBytes = this.rawBytes = 0;
     while (reader.offset < reader.end) {
       const tag = reader.tag();
       if (tag === 0x0a) this.origin = reader.name();
       else if (tag === 0x10) this.id = reader.uint32();
-      else if (tag === 0x1a) this.textBytes = skipValue(reader);
+      else if (tag === 0x1a || tag === DATA_TAG) this.textBytes = skipValue(reader);
+      else if (tag === CLUSTER_FIELDS_TAG) this.topic = readTopic(reader);
       else if (tag === 0x20) kind = reader.uint32();
       else if (tag === 0x42) this.rawBytes = skipValue(reader);
       else if (tag === 0x4a) onMetadata(readNested(reader, readMetadata));
@@ -246,6 +263,11 @@ export class MessageRecord {
     reader.open(bytes, at, bodyEnd(bytes, at));
     this.open(reader, ignoreMetadata);
     return this;
+  }
+
+  /** Combined size of the payload, the topic and `raw`, in bytes. */
+  get size(): number {
+    return this.textBytes + (this.topic?.length ?? 0) + this.rawBytes;
   }
 
   /** Decodes the complete message. */

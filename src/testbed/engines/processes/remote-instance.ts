@@ -8,6 +8,7 @@ import type { Connection } from '../../../../clients/typescript/src/connect.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
 import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
+import { createContent } from '../../../core/protocol/content.js';
 import { originOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
@@ -19,7 +20,7 @@ import {
   type RouteRepairStep,
 } from '../../../core/protocol/events.js';
 import type { JoinRefusalReason, MemberChangeReason } from '../../../core/protocol/member.js';
-import { privateMessage, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
+import { privateMessage, type Rumor, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import {
@@ -178,14 +179,19 @@ const END_REASONS = new Map(
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 
-const rumorOf = (event: TraceEvent) => rumor(originOf(event), event.id, event.text);
+/** Rebuilds the rumor of an event. Of the cluster fields, events carry only the topic and the payload type. */
+function rumorOf(event: TraceEvent): Rumor {
+  const { text, cluster } = createContent(event.data ?? event.text, event.topic);
+  const fields = cluster && { publishedAt: 0, requestId: '', requestIndex: 0, previous: undefined, ...cluster };
+  return rumor(originOf(event), event.id, text, undefined, fields);
+}
 
 const EVENT_CONVERTERS: {
   readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }>;
 } = {
-  client: ({ text, destination }) => ({
+  client: ({ text, data, topic, destination }) => ({
     kind: 'client',
-    text,
+    ...createContent(data ?? text, topic),
     destination: destination === '' ? undefined : destination,
   }),
   simple: ({ origin, text }, from) => ({ kind: 'simple', message: simple(origin, '', text), from }),

@@ -1,6 +1,7 @@
 // Logs the events of a network with vector clocks (Fidge 1988, Mattern 1989), in the format that ShiViz visualizes. The
 // clocks capture the happened-before relation between events. This file also provides the human-readable descriptions
 // of events.
+import { formatPayload, toPublicContent } from '../../../core/protocol/content.js';
 import { formatOrigin } from '../../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
@@ -155,10 +156,10 @@ type Describe<Kind extends EventKind> = (event: Extract<NodeEvent, { kind: Kind 
  * duplicate the entries for sent and received datagrams.
  */
 const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
-  client: ({ text, destination }) =>
+  client: ({ destination, ...content }) =>
     destination === undefined
-      ? `publishes ${JSON.stringify(text)}`
-      : `sends private message ${JSON.stringify(text)} to ${destination}`,
+      ? `publishes ${JSON.stringify(formatPayload(toPublicContent(content)))}`
+      : `sends private message ${JSON.stringify(content.text)} to ${destination}`,
   coin: ({ heads, rumor: { origin, id } }) =>
     `flips ${heads ? 'heads' : 'tails'} for rumor ${formatOrigin(origin)}:${id}`,
   collision: ({ rumor: { origin, id } }) => `detects conflicting text for rumor ${formatOrigin(origin)}:${id}`,

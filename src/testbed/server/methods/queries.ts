@@ -9,6 +9,7 @@ import {
   type PageSizeLimits,
   resolvePageSize,
 } from '../../../api/messages/pages.js';
+import { type Content, toPublicContent } from '../../../core/protocol/content.js';
 import { splitOrigin } from '../../../core/protocol/epoch.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { VERSION } from '../../../version.js';
@@ -77,7 +78,7 @@ export const listOutputLines: NetworkHandler<'listOutputLines'> = async (
 
 const RUMOR_PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: 1_000 };
 const NODE_PAGE_LIMITS: PageSizeLimits = { defaultSize: 10_000, maxSize: 10_000 };
-/** Maximum number of log entries to scan for the text of a rumor. */
+/** Maximum number of log entries to scan for the content of a rumor. */
 const MAX_SCANNED_ENTRIES = 10_000;
 
 /**
@@ -129,27 +130,25 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
     ...splitOrigin(origin),
     id,
     node: engine.names[source] ?? '',
-    text: textOf(engine, rumor),
+    ...toPublicContent(findContent(engine, rumor) ?? { text: '' }),
     publishTime,
     replicaCount,
   };
 }
 
 /**
- * Returns the text of a rumor from its publisher's log. The result is empty if the publisher is not up, runs in another
+ * Returns the content of a rumor from its publisher's log, or undefined if the publisher is not up, runs in another
  * process, or no longer has the rumor among its recent entries.
  */
-function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
-  if (source === NO_NODE || engine.state(source) !== 'up') return '';
-  return (
-    engine.control(source)?.query(({ log }) => {
-      for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
-        const entry = log.at(position);
-        if (entry.id === id && entry.origin === origin && entry.kind === 'rumor') return entry.text;
-      }
-      return '';
-    }) ?? ''
-  );
+function findContent(engine: Engine, { origin, id, source }: RumorRecord): Content | undefined {
+  if (source === NO_NODE || engine.state(source) !== 'up') return undefined;
+  return engine.control(source)?.query(({ log }) => {
+    for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
+      const entry = log.at(position);
+      if (entry.id === id && entry.origin === origin && entry.kind === 'rumor') return entry;
+    }
+    return undefined;
+  });
 }
 
 /** Evaluates a network, and returns the report both as a protobuf message and as JSON. */

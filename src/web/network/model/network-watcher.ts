@@ -8,6 +8,7 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { readAll } from '../../../../clients/typescript/src/values.js';
+import { formatPayload } from '../../../core/protocol/content.js';
 import { nodeNameOf, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
 import type {
   Fault,
@@ -310,7 +311,7 @@ class RumorLoader {
     await model.enqueueUpdate(() => {
       for (const message of messages) {
         const rumor = model.rumors.find(rumorKey(originOf(message), message.id));
-        if (rumor !== undefined) rumor.text = message.text;
+        if (rumor !== undefined) rumor.text = formatPayload(message);
       }
     });
   }

@@ -2,6 +2,7 @@
 // events the UI did not see, the data comes from ListRumors and GetRumor.
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
+import { formatPayload } from '../../../core/protocol/content.js';
 import { originOf } from '../../../core/protocol/epoch.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import type { NodeLifecycleState, NodeTable } from './changes.js';
@@ -145,11 +146,11 @@ export class RumorTracker {
 
   /** Stores the server's summary of a rumor. The summary includes a replica count but no arrival times. */
   setSummary(
-    { origin, epoch, id, text, node, publishTime, replicaCount }: NetworkRumor,
+    { origin, epoch, id, text, data, node, publishTime, replicaCount }: NetworkRumor,
     nodes: NodeTable,
   ): TrackedRumor {
     const record = this.intern(originOf({ origin, epoch }), id);
-    record.text = text || record.text;
+    record.text = formatPayload({ text, data }) || record.text;
     record.source = nodes.find(node);
     record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);
     record.reportedReplicas = replicaCount;

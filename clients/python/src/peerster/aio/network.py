@@ -631,6 +631,7 @@ class Network:
         from_beginning: bool = False,
         origin: NodeRef = "",
         kind: MessageKind | str | None = None,
+        topic: str = "",
         timeout: Seconds | None = None,
         advance_time: bool = True,
     ) -> Watch:
@@ -644,6 +645,7 @@ class Network:
             from_beginning=from_beginning,
             origin=origin,
             kind=kind,
+            topic=topic,
             timeout=timeout,
             advance_time=advance_time,
         )

@@ -227,8 +227,9 @@ class Node:
 
     async def send(
         self,
-        text: str,
+        text: str | bytes,
         *,
+        topic: str = "",
         destination: NodeRef = "",
         request_id: str = "",
         min_replicas: int = 0,
@@ -237,9 +238,12 @@ class Node:
         """Publishes a rumor, or sends a private message if ``destination`` is set.
 
         Args:
-            text: Payload of 1 to 8,192 bytes in UTF-8.
+            text: Payload of 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and arrive in
+                ``Message.data``.
+            topic: Topic by which readers can select the message: up to 255 ASCII letters, digits and ``._-/:``.
+                Requires a cluster. A private message can have neither a topic nor a binary payload.
             destination: Recipient of a private message, as a node or a name.
-            request_id: Idempotency key. A retry with the same ID and text returns the original result.
+            request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
             timeout: Maximum time to wait for ``min_replicas``, in seconds.
 
@@ -249,9 +253,14 @@ class Node:
         Raises:
             PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if the destination is unknown;
                 TOO_FEW_PEERS if ``min_replicas`` cannot be met; TIMED_OUT if replication takes too long, in which case
-                ``metadata["replicaCount"]`` is the number of replicas reached.
+                ``metadata["replicaCount"]`` is the number of replicas reached; INVALID_REQUEST for an invalid topic;
+                INVALID_STATE for a topic or bytes outside a cluster.
         """
-        request = pb.SendMessageRequest(text=text, destination=to.name(destination), request_id=request_id)
+        request = pb.SendMessageRequest(topic=topic, destination=to.name(destination), request_id=request_id)
+        if isinstance(text, str):
+            request.text = text
+        else:
+            request.data = to.binary_payload(text)
         if 0 <= min_replicas <= 1:
             return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request))
         request.min_replicas = min_replicas
@@ -259,13 +268,21 @@ class Node:
         return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request, timeout=None))
 
     async def send_batch(
-        self, texts: Iterable[str], *, request_id: str = "", min_replicas: int = 0, timeout: Seconds = 10.0
+        self,
+        texts: Iterable[str] | Iterable[bytes],
+        *,
+        topic: str = "",
+        request_id: str = "",
+        min_replicas: int = 0,
+        timeout: Seconds = 10.0,
     ) -> models.SentBatch:
         """Publishes rumors in one call, in order and with consecutive IDs. The node accepts either all of them or none.
 
         Args:
-            texts: 1 to 1,000 payloads, each 1 to 8,192 bytes in UTF-8, and at most 4 MiB in total.
-            request_id: Idempotency key. A retry with the same ID and texts returns the original result.
+            texts: 1 to 1,000 payloads, each 1 to 8,192 bytes, and at most 4 MiB in total. The payloads are either all
+                strings or all bytes.
+            topic: Topic of all messages. See ``send``.
+            request_id: Idempotency key. A retry with the same ID and messages returns the original result.
             min_replicas: Number of nodes, including this node, that must store all rumors before the call returns.
             timeout: Maximum time to wait for ``min_replicas``, in seconds.
 
@@ -275,11 +292,18 @@ class Node:
         Raises:
             PeersterError: INVALID_REQUEST if the batch is empty or too long, or an error of ``send``. If a payload is
                 invalid, ``metadata["index"]`` is its index.
-            TypeError: If ``texts`` is a single string.
+            TypeError: If ``texts`` is a single payload, or mixes strings and bytes.
         """
-        if isinstance(texts, str):
-            raise TypeError("texts must be a collection of strings; use send for a single message")
-        request = pb.BatchSendMessagesRequest(texts=texts, request_id=request_id)
+        if isinstance(texts, (str, bytes, bytearray, memoryview)):
+            raise TypeError("texts must be a collection of strings or of bytes; use send for a single message")
+        request = pb.BatchSendMessagesRequest(topic=topic, request_id=request_id)
+        for payload in texts:
+            if isinstance(payload, str):
+                request.texts.append(payload)
+            else:
+                request.data.append(to.binary_payload(payload))
+        if request.texts and request.data:
+            raise TypeError("a batch cannot mix strings and bytes; send them in separate batches")
         if 0 <= min_replicas <= 1:
             return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request))
         request.min_replicas = min_replicas
@@ -287,7 +311,7 @@ class Node:
         return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request, timeout=None))
 
     async def messages(
-        self, *, origin: NodeRef = "", kind: MessageKind | str | None = None, conversation: NodeRef = ""
+        self, *, origin: NodeRef = "", kind: MessageKind | str | None = None, conversation: NodeRef = "", topic: str = ""
     ) -> list[models.Message]:
         """Returns the messages in the node's log, oldest first.
 
@@ -295,8 +319,9 @@ class Node:
             origin: Includes only messages that this node published.
             kind: Includes only messages of this kind.
             conversation: Includes only private messages to or from this node.
+            topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
         """
-        request = pb.ListMessagesRequest(page_size=1_000, filter=to.message_filter(origin, kind, conversation))
+        request = pb.ListMessagesRequest(page_size=1_000, filter=to.message_filter(origin, kind, conversation, topic))
         responses = pages(self._rpc.ListMessages, request, self._metadata)
         return [convert(models.Message, message) async for page in responses for message in page.messages]
 
@@ -308,6 +333,7 @@ class Node:
         origin: NodeRef = "",
         kind: MessageKind | str | None = None,
         conversation: NodeRef = "",
+        topic: str = "",
         timeout: Seconds | None = None,
         advance_time: bool = True,
     ) -> Watch:
@@ -322,6 +348,7 @@ class Node:
             origin: Includes only messages that this node published.
             kind: Includes only messages of this kind.
             conversation: Includes only private messages to or from this node.
+            topic: Includes only rumors with this topic, and gaps, which may hide such rumors. Requires a cluster.
             timeout: Maximum time to wait for each message, in seconds. Defaults to ``default_timeout``. If neither is
                 set, the limit is 60 seconds of virtual time on an emulated network, and there is no limit otherwise.
             advance_time: If true, an emulated network runs while the watch waits, and ``timeout`` is virtual time.
@@ -336,7 +363,7 @@ class Node:
                 await alice.send("hello")
                 assert (await anext(watch)).text == "hello"
         """
-        state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation))
+        state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
         timeout = self.default_timeout if timeout is None else timeout
         return await Watch._open(self._name or self.address, self._rpc, self._metadata, state, timeout, advance_time)
 

@@ -396,6 +396,8 @@ class NodeMessage(google.protobuf.message.Message):
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     GAP_FIELD_NUMBER: builtins.int
     RECEIVED_FROM_FIELD_NUMBER: builtins.int
     ACCEPT_TIME_FIELD_NUMBER: builtins.int
@@ -413,7 +415,13 @@ class NodeMessage(google.protobuf.message.Message):
     For a gap, this is the last skipped ID.
     """
     text: builtins.str
-    """The message payload. Empty for a gap. Route rumors have no payload and do not appear in the log."""
+    """The payload of a text message. Empty for a binary message and for a gap. Route rumors have no payload and do not
+    appear in the log.
+    """
+    data: builtins.bytes
+    """The payload of a binary message. Unset for a text message and for a gap."""
+    topic: builtins.str
+    """The topic of the message. Empty if the message has none."""
     received_from: builtins.str
     """The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message."""
     offset: builtins.int
@@ -454,6 +462,8 @@ class NodeMessage(google.protobuf.message.Message):
         origin: builtins.str = ...,
         id: builtins.int = ...,
         text: builtins.str = ...,
+        data: builtins.bytes | None = ...,
+        topic: builtins.str = ...,
         gap: global___Gap | None = ...,
         received_from: builtins.str = ...,
         accept_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
@@ -463,8 +473,11 @@ class NodeMessage(google.protobuf.message.Message):
         node: builtins.str = ...,
         epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "epoch", b"epoch", "gap", b"gap"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]) -> None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
+    @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___NodeMessage = NodeMessage
@@ -866,21 +879,34 @@ class SendMessageRequest(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     DESTINATION_FIELD_NUMBER: builtins.int
     REQUEST_ID_FIELD_NUMBER: builtins.int
     MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
     text: builtins.str
-    """Required. The message payload, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved."""
+    """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
+    Exactly one of `text` and `data` is required.
+    """
+    data: builtins.bytes
+    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+    `destination`.
+    """
+    topic: builtins.str
+    """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+    and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+    Requires a cluster, and cannot be combined with `destination`.
+    """
     destination: builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
     nodes.
     """
     request_id: builtins.str
-    """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
-    returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
-    and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs returns a new
-    rumor ID, but no node delivers the message twice within its last 65,536 messages.
+    """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
+    destination returns the original response and does not publish the message again. The node keeps the last 4,096
+    request IDs, and persists them if it has a data directory. In a cluster, a retry at a node that has lost these IDs
+    returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
     """
     min_replicas: builtins.int
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
@@ -896,13 +922,16 @@ class SendMessageRequest(google.protobuf.message.Message):
         self,
         *,
         text: builtins.str = ...,
+        data: builtins.bytes | None = ...,
+        topic: builtins.str = ...,
         destination: builtins.str = ...,
         request_id: builtins.str = ...,
         min_replicas: builtins.int = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["destination", b"destination", "min_replicas", b"min_replicas", "request_id", b"request_id", "text", b"text", "timeout", b"timeout"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_data", b"_data", "data", b"data", "timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_data", b"_data", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
 
 global___SendMessageRequest = SendMessageRequest
 
@@ -945,13 +974,17 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     TEXTS_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     REQUEST_ID_FIELD_NUMBER: builtins.int
     MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
+    topic: builtins.str
+    """Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Requires a cluster."""
     request_id: builtins.str
-    """Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID and
-    texts returns the original response and publishes nothing. A batch counts as one of the 4,096 request IDs that the
-    node keeps for this method and SendMessage together.
+    """Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
+    payloads and topic returns the original response and publishes nothing. A batch counts as one of the 4,096 request
+    IDs that the node keeps for this method and SendMessage together.
     """
     min_replicas: builtins.int
     """Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
@@ -959,7 +992,13 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
     """
     @property
     def texts(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """Required. The payloads of 1 to 1,000 messages, each 1 to 8,192 bytes of UTF-8. The whole request must fit in 4 MiB."""
+        """The payloads of 1 to 1,000 text messages, each 1 to 8,192 bytes of UTF-8. Exactly one of `texts` and `data` is
+        required. The whole request must fit in 4 MiB.
+        """
+
+    @property
+    def data(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
+        """The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Requires a cluster."""
 
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
@@ -969,12 +1008,14 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
         self,
         *,
         texts: collections.abc.Iterable[builtins.str] | None = ...,
+        data: collections.abc.Iterable[builtins.bytes] | None = ...,
+        topic: builtins.str = ...,
         request_id: builtins.str = ...,
         min_replicas: builtins.int = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["min_replicas", b"min_replicas", "request_id", b"request_id", "texts", b"texts", "timeout", b"timeout"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["data", b"data", "min_replicas", b"min_replicas", "request_id", b"request_id", "texts", b"texts", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
 
 global___BatchSendMessagesRequest = BatchSendMessagesRequest
 
@@ -992,7 +1033,7 @@ class BatchSendMessagesResponse(google.protobuf.message.Message):
     origin: builtins.str
     """The name of the node that published the messages."""
     first_id: builtins.int
-    """The ID of the first rumor. The rumor for `texts[i]` has the ID `first_id + i`. Always 0 in simple mode."""
+    """The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode."""
     last_id: builtins.int
     """The ID of the last rumor. Pass it to AwaitRumors to wait for the whole batch. Always 0 in simple mode."""
     resume_token: builtins.str
@@ -1023,6 +1064,7 @@ class MessageFilter(google.protobuf.message.Message):
     ORIGIN_FIELD_NUMBER: builtins.int
     KIND_FIELD_NUMBER: builtins.int
     CONVERSATION_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """Optional. Matches only messages that were published by the node with this name."""
     kind: global___MessageKind.ValueType
@@ -1033,14 +1075,19 @@ class MessageFilter(google.protobuf.message.Message):
     """Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
     `kind` must be unset or MESSAGE_KIND_PRIVATE.
     """
+    topic: builtins.str
+    """Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
+    topic. Requires a cluster, and cannot be combined with a filter for private or simple messages.
+    """
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         kind: global___MessageKind.ValueType = ...,
         conversation: builtins.str = ...,
+        topic: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "topic", b"topic"]) -> None: ...
 
 global___MessageFilter = MessageFilter
 
@@ -2243,6 +2290,8 @@ class TraceEvent(google.protobuf.message.Message):
     ID_FIELD_NUMBER: builtins.int
     GAP_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     ACCEPTED_FIELD_NUMBER: builtins.int
     HEADS_FIELD_NUMBER: builtins.int
     VERSION_VECTOR_FIELD_NUMBER: builtins.int
@@ -2268,7 +2317,13 @@ class TraceEvent(google.protobuf.message.Message):
     id: builtins.int
     """The rumor ID, or 0 if the event does not involve a rumor."""
     text: builtins.str
-    """The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message."""
+    """The payload of the rumor or message, unless `data` is set. For EVENT_KIND_DOWNLOAD_FAILED, this is the error
+    message.
+    """
+    data: builtins.bytes
+    """The payload of a binary message."""
+    topic: builtins.str
+    """The topic of the message. Empty if the message has none."""
     accepted: builtins.bool
     """True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED."""
     heads: builtins.bool
@@ -2319,6 +2374,8 @@ class TraceEvent(google.protobuf.message.Message):
         id: builtins.int = ...,
         gap: global___Gap | None = ...,
         text: builtins.str = ...,
+        data: builtins.bytes | None = ...,
+        topic: builtins.str = ...,
         accepted: builtins.bool = ...,
         heads: builtins.bool = ...,
         version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
@@ -2334,8 +2391,11 @@ class TraceEvent(google.protobuf.message.Message):
         search_end_reason: global___SearchEndReason.ValueType = ...,
         epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "found", b"found", "gap", b"gap", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "chunk", b"chunk", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "version_vector", b"version_vector"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "found", b"found", "gap", b"gap", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "accepted", b"accepted", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]) -> None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
+    @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___TraceEvent = TraceEvent

@@ -77,11 +77,12 @@ class NodeServiceStub:
 
     Errors:
 
-    - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-    - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+    - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
     - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-    - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-      or simple message.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+      set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
     - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -103,11 +104,13 @@ class NodeServiceStub:
 
     Errors:
 
-    - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-    - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+    - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+      counts from 0.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
     - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
     - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-      long, or `min_replicas` is greater than 1 in simple mode.
+      long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
       that would have no ID.
@@ -132,6 +135,7 @@ class NodeServiceStub:
       `newest_first` are set.
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
       a different log. Metadata: `oldestOffset`.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
     WatchRumors: grpc.UnaryStreamMultiCallable[
@@ -151,6 +155,7 @@ class NodeServiceStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
     AddPeer: grpc.UnaryUnaryMultiCallable[
@@ -410,11 +415,12 @@ class NodeServiceAsyncStub:
 
     Errors:
 
-    - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-    - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+    - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
     - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-    - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-      or simple message.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+      set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
     - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -436,11 +442,13 @@ class NodeServiceAsyncStub:
 
     Errors:
 
-    - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-    - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+    - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+      counts from 0.
+    - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
     - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
     - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-      long, or `min_replicas` is greater than 1 in simple mode.
+      long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+    - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
     - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
       that would have no ID.
@@ -465,6 +473,7 @@ class NodeServiceAsyncStub:
       `newest_first` are set.
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
       a different log. Metadata: `oldestOffset`.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
     WatchRumors: grpc.aio.UnaryStreamMultiCallable[
@@ -484,6 +493,7 @@ class NodeServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+    - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
 
     AddPeer: grpc.aio.UnaryUnaryMultiCallable[
@@ -747,11 +757,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         Errors:
 
-        - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
-        - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+        - INVALID_ARGUMENT (INVALID_TEXT): The payload is empty, or the text is not valid Unicode.
+        - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
         - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
-        - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
-          or simple message.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
+          set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
         - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
         - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
@@ -775,11 +786,13 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         Errors:
 
-        - INVALID_ARGUMENT (INVALID_TEXT): A text is empty or is not valid Unicode. Metadata: `index`, which counts from 0.
-        - INVALID_ARGUMENT (TEXT_TOO_LONG): A text exceeds 8,192 bytes. Metadata: `index`.
+        - INVALID_ARGUMENT (INVALID_TEXT): A payload is empty, or a text is not valid Unicode. Metadata: `index`, which
+          counts from 0.
+        - INVALID_ARGUMENT (TEXT_TOO_LONG): A payload exceeds 8,192 bytes. Metadata: `index`.
         - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for different messages.
         - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
-          long, or `min_replicas` is greater than 1 in simple mode.
+          long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
+        - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
         - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
           that would have no ID.
@@ -806,6 +819,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
           `newest_first` are set.
         - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
           a different log. Metadata: `oldestOffset`.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """
 
     @abc.abstractmethod
@@ -827,6 +841,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
         - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
         - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+        - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """
 
     @abc.abstractmethod

@@ -3463,6 +3463,8 @@ class NetworkRumor(google.protobuf.message.Message):
     ID_FIELD_NUMBER: builtins.int
     NODE_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     PUBLISH_TIME_FIELD_NUMBER: builtins.int
     REPLICA_COUNT_FIELD_NUMBER: builtins.int
     EPOCH_FIELD_NUMBER: builtins.int
@@ -3473,9 +3475,14 @@ class NetworkRumor(google.protobuf.message.Message):
     node: builtins.str
     """The name of the node that published the rumor. Empty if the publication was not observed."""
     text: builtins.str
-    """The message payload. Empty if the server cannot read the payload, for example because the publisher is down or is a
-    separate process. In that case, call ListMessages on a node that has the rumor.
+    """The payload of a text message. `text`, `data` and `topic` are all empty if the server cannot read the message, for
+    example because the publisher is down or is a separate process. In that case, call ListMessages on a node that has
+    the rumor.
     """
+    data: builtins.bytes
+    """The payload of a binary message."""
+    topic: builtins.str
+    """The topic of the message. Empty if the message has none."""
     replica_count: builtins.int
     """The number of running nodes that have the rumor."""
     epoch: builtins.str
@@ -3491,12 +3498,17 @@ class NetworkRumor(google.protobuf.message.Message):
         id: builtins.int = ...,
         node: builtins.str = ...,
         text: builtins.str = ...,
+        data: builtins.bytes | None = ...,
+        topic: builtins.str = ...,
         publish_time: google.protobuf.duration_pb2.Duration | None = ...,
         replica_count: builtins.int = ...,
         epoch: builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "publish_time", b"publish_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "publish_time", b"publish_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text", "topic", b"topic"]) -> None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
+    @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___NetworkRumor = NetworkRumor

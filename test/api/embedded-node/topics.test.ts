@@ -1,0 +1,104 @@
+// @module-tag real-time
+// Tests topics and binary payloads through the API of real nodes.
+
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Node } from '../../../clients/typescript/src/index.js';
+import { main } from '../../../src/cli/main.js';
+import type { EmbeddedNode } from '../../../src/index.js';
+import { FakeIo } from '../../cli/fake-io.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
+import { startNode } from './test-nodes.js';
+
+const { path: directory } = makeTestDirectory();
+const LARGEST = Uint8Array.from({ length: 8_192 }, (_, at) => at % 256);
+const NUL = Uint8Array.of(0);
+const hex = (data: Uint8Array | undefined) => data && Buffer.from(data).toString('hex');
+
+function connect(node: EmbeddedNode): Node {
+  const client = Node.connect(node.uiAddress);
+  onTestFinished(() => client.close());
+  return client;
+}
+
+async function list(client: Node, topic: string): Promise<string[]> {
+  const payloads: string[] = [];
+  for await (const { text, data } of client.messages({ topic })) payloads.push(hex(data) ?? text);
+  return payloads;
+}
+
+test('signed binary messages are replicated, filtered by topic and restored after a restart', async () => {
+  const options = { cluster: 'red', uiPort: 0, settings: { signatures: 1 } };
+  const data = join(directory, 'ann');
+  const bob = await startNode('Bob', options);
+  const ann = await startNode('Ann', { ...options, directories: { data }, peers: [bob] });
+  const client = connect(ann);
+  const inbox = await connect(bob).subscribe({ filter: { topic: 'rare' } });
+  await client.sendBatch([NUL, LARGEST], { topic: 'busy', minReplicas: 2 });
+  await client.send('plain');
+  const sent = await client.send(LARGEST, { topic: 'rare', requestId: 'r', minReplicas: 2 });
+  await bob.awaitMessage(await client.send('text', { topic: 'rare' }));
+  const { value: received } = await inbox.next();
+  await inbox.return?.();
+  expect([received.text, hex(received.data), received.topic]).toEqual(['', hex(LARGEST), 'rare']);
+  expect((await bob.watch({ from: 'beginning', topic: 'rare' }).next()).value).toMatchObject({ id: 4, data: LARGEST });
+  await ann.close();
+
+  const restarted = connect(await startNode('Ann', { ...options, directories: { data } }));
+  expect(await list(restarted, 'rare')).toEqual([hex(LARGEST), 'text']);
+  expect(await list(restarted, 'busy')).toEqual(['00', hex(LARGEST)]);
+  expect(await restarted.send(LARGEST, { topic: 'rare', requestId: 'r' })).toEqual(sent);
+  await expect(restarted.send(LARGEST, { topic: 'other', requestId: 'r' })).rejects.toMatchObject({
+    reason: 'REQUEST_ID_REUSED',
+  });
+});
+
+test('a peer catches up on binary messages from disk, and a backup exports them without loss', async () => {
+  const [data, backup] = [join(directory, 'archive'), join(directory, 'backup')];
+  const ann = await startNode('Ann', { cluster: 'red', directories: { data }, settings: { maxLogEntries: 16 } });
+  const payloads = Array.from({ length: 40 }, (_, at) => Uint8Array.of(0xff, 0, at));
+  const sent = await Promise.all(payloads.map((payload) => ann.send(payload, { topic: 't' })));
+  const bob = await startNode('Bob', { cluster: 'red', peers: [ann] });
+  await bob.awaitMessage(sent[39] as (typeof sent)[number]);
+  expect(bob.messages()).toMatchObject(payloads.map((payload) => ({ data: payload, topic: 't' })));
+  await ann.close();
+  for (const argv of [
+    ['compact', data],
+    ['backup', data, backup],
+  ])
+    expect(await main(['log', ...argv], new FakeIo())).toBe(0);
+  const io = new FakeIo();
+  await main(['log', 'export', backup], io);
+  expect(JSON.parse(io.stdout.split('\n')[0] as string)).toMatchObject({ data: '/wAA', topic: 't' });
+});
+
+test('a node refuses invalid content and publishes nothing', async () => {
+  const ann = await startNode('Ann', { cluster: 'red', uiPort: 0 });
+  const client = connect(ann);
+  await expect(client.send(new Uint8Array(0))).rejects.toThrow('binary payload must not be empty');
+  await expect(client.send('', { topic: 't' })).rejects.toThrow('must not be empty');
+  await expect(client.send(new Uint8Array(8_193))).rejects.toThrow('too long: 8193 bytes');
+  await expect(client.send('a', { topic: 'a.*' })).rejects.toThrow('invalid topic "a.*"');
+  await expect(client.send('a', { topic: 'x'.repeat(256) })).rejects.toThrow('topic is too long');
+  await expect(client.send(NUL, { to: 'Bob' })).rejects.toThrow('a private message cannot');
+  await expect(ann.send('a', { to: 'Bob', topic: 't' })).rejects.toThrow('a private message cannot');
+  await expect(client.rpc.sendMessage({ text: 'a', data: NUL })).rejects.toThrow('mutually exclusive');
+  await expect(client.rpc.batchSendMessages({ texts: ['a'], data: [NUL] })).rejects.toThrow('mutually exclusive');
+  await expect(client.sendBatch([NUL, new Uint8Array(0)])).rejects.toThrow('data[1]');
+  await expect(list(client, 'a b')).rejects.toThrow('invalid topic');
+  expect(ann.messages()).toEqual([]);
+});
+
+test('outside a cluster, topics and binary payloads are refused with an error that names the flag', async () => {
+  const ann = await startNode('Ann', { uiPort: 0 });
+  const client = connect(ann);
+  const calls = [
+    () => client.send(NUL),
+    () => client.send('a', { topic: 't' }),
+    () => client.sendBatch(['a'], { topic: 't' }),
+    () => client.subscribe({ filter: { topic: 't' } }),
+    () => list(client, 't'),
+    () => ann.send(NUL),
+  ];
+  for (const call of calls) await expect(call()).rejects.toThrow('-cluster=NAME');
+});

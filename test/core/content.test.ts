@@ -1,0 +1,107 @@
+// Tests topics and binary payloads in the codec, the core and the log (T11 to T13 in docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import { createContent, toPublicContent } from '../../src/core/protocol/content.js';
+import { joinOrigin } from '../../src/core/protocol/epoch.js';
+import { hasSignature, type Rumor, rumor } from '../../src/core/protocol/packet.js';
+import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import { type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
+import { EMPTY_HASH } from '../../src/core/rumors/signatures.js';
+import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
+import { LineFormatter } from '../../src/node/logging/line-formatter.js';
+import { decode, encode, encodedSize } from '../../src/wire/codec.js';
+import { signedBytes, writeHashChainedRumor, writeSignedRumor } from '../../src/wire/rumor-signatures.js';
+import { dropsOf, NodeHarness, peer } from './node-harness.js';
+
+const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => byte);
+const [TEXT, SAME_BYTES] = ['a', Uint8Array.of(0x61)];
+const a = peer(1);
+
+function message(payload: string | Uint8Array, topic = '', { id = 1, requestId = '' } = {}): Rumor {
+  const { text, cluster } = createContent(payload, topic);
+  const fields = { publishedAt: VIRTUAL_EPOCH_MS, requestId, requestIndex: 0, previous: undefined, ...cluster };
+  return rumor(joinOrigin('Ann', '1'.repeat(16)), id, text, undefined, fields);
+}
+
+const member = (): NodeHarness => new NodeHarness({ cluster: 'red', peers: [a], settings: { extensions: 1 } });
+
+describe('the encoding of content', () => {
+  test('every byte value and the topic survive the codec, and generated code reads the same values', () => {
+    const sent = message(ALL_BYTES, 'a/b');
+    const bytes = encode(sent, 'course');
+    expect(bytes.length).toBe(encodedSize(sent));
+    expect(decode(bytes, 'course')).toEqual(sent);
+    expect(toPublicContent(sent)).toEqual({ text: '', data: ALL_BYTES, topic: 'a/b' });
+    const json = JSON.stringify(GossipPacket.toJSON(GossipPacket.decode(bytes)));
+    expect(json).toContain(`"data":"${Buffer.from(ALL_BYTES).toString('base64')}"`);
+    expect(json).toContain('"topic":"a/b"');
+  });
+
+  test('an empty binary payload is malformed instead of being a route rumor', () => {
+    expect(decode(encode(message(new Uint8Array(0)), 'course'), 'course')).toBe('malformed');
+  });
+
+  test('a signature covers the topic and the payload type', () => {
+    const signature = { runId: 1, previousId: 0, previousHash: EMPTY_HASH, key: new Uint8Array(32) };
+    const signed = [message(TEXT), message(SAME_BYTES), message(TEXT, 'x'), message(TEXT, 'y')].map((each) =>
+      signedBytes(writeSignedRumor(each, signature, () => new Uint8Array(64))).join(),
+    );
+    expect(new Set(signed).size).toBe(4);
+  });
+
+  test('a payload that imitates a signature field does not make a hash-chained rumor look signed', () => {
+    const payload = Uint8Array.of(0xaa, 0x01, 64, ...new Uint8Array(29));
+    expect(hasSignature({ raw: writeHashChainedRumor(message(payload)) })).toBe(false);
+  });
+
+  test('a printed line summarizes a binary payload', () => {
+    const event = { kind: 'rumor', rumor: message(Uint8Array.of(0x1b, 0x9b, 0xff)), from: a, isNew: true } as const;
+    expect(new LineFormatter(() => []).format(event)).toContain('contents [binary, 3 bytes: 1b9bff]\n');
+  });
+});
+
+describe('a node that receives content', () => {
+  test('drops invalid topics, and route rumors with a topic', () => {
+    const node = member().receive(a, message(TEXT, 'a b'), message(TEXT, 'x'.repeat(256)), message('', 'x'));
+    expect(dropsOf(node)).toEqual(['malformed', 'malformed', 'malformed']);
+    expect(node.node.log.next).toBe(0);
+  });
+
+  test('reports a conflict if only the topic or the payload type differs', () => {
+    const node = member().receive(a, message(TEXT), message(TEXT), message(TEXT, 'x'), message(SAME_BYTES));
+    expect(dropsOf(node)).toEqual(['collision', 'collision']);
+  });
+
+  test('treats a repeated request ID as a retry only if the topic and the payload type are equal', () => {
+    const contents = [[TEXT], [TEXT, 'x'], [SAME_BYTES, 'x'], [SAME_BYTES, 'x']] as const;
+    const rumors = contents.map(([payload, topic], at) => message(payload, topic, { id: at + 1, requestId: 'r' }));
+    const { log } = member().receive(a, ...rumors).node;
+    expect(rumors.map((_, at) => log.at(at).isRetry === true)).toEqual([false, false, false, true]);
+  });
+});
+
+describe('the topic index of the log', () => {
+  const entry = (topic: string): LogEntry => ({
+    ...message(ALL_BYTES, topic),
+    destination: undefined,
+    receivedFrom: undefined,
+    at: 0,
+  });
+
+  test('finds a topic and the gaps in both directions, and counts topics toward the size', () => {
+    const log = new MessageLog();
+    for (const topic of ['busy', 'rare', 'busy', '']) log.append(entry(topic));
+    expect(log.bytes).toBe(4 * 256 + 12);
+    log.append({ ...entry(''), kind: 'gap' });
+    log.append(entry('busy'));
+    expect([0, 2, 5].map((at) => log.seek(at, { topic: 'rare' }))).toEqual([1, 4, 6]);
+    expect([5, 3, 0].map((at) => log.seekBack(at, { topic: 'rare' }))).toEqual([4, 1, -1]);
+  });
+
+  test('skips evicted entries only if the reader did not select them', () => {
+    const log = new MessageLog(2);
+    for (const topic of ['busy', 'rare', 'busy', 'busy', 'rare']) log.append(entry(topic));
+    expect(log.seek(2, { topic: 'rare' })).toBe(4);
+    expect(() => log.at(log.seek(0, { topic: 'rare' }))).toThrow('no longer in the log');
+  });
+});
