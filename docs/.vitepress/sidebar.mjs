@@ -14,7 +14,7 @@ const SECTIONS = {
   ),
   'Run nodes': inDirectory(
     'guides',
-    'use-the-api generate-stubs embed persistence secure-api sign-messages monitoring containers troubleshooting',
+    'run-a-cluster use-the-api generate-stubs embed persistence secure-api sign-messages monitoring containers troubleshooting',
   ),
   'Test networks': inDirectory(
     'guides',

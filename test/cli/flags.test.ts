@@ -343,3 +343,36 @@ describe('peerster client', () => {
     },
   );
 });
+
+describe('the cluster flags of peerster node', () => {
+  const parseNode = (flags: string, env: Record<string, string> = {}) =>
+    parseNodeArguments(parseFlags(NODE_FLAGS, flags.split(' ').filter(Boolean), env));
+
+  test.for([
+    ['', undefined, false, 'mongering'],
+    ['-join=a:1', 'default', true, 'tree'],
+    ['-join=a:1 -peers=b:1 -cluster=red -strategy=mongering', 'red', true, 'mongering'],
+    ['-cluster-key=key', 'default', true, 'tree'],
+    ['-cluster-key=key -peers=b:1', 'default', false, 'mongering'],
+    ['-cluster=red -peers=b:1 -membership', 'red', true, 'tree'],
+    ['-cluster=red -membership=false', 'red', false, 'mongering'],
+  ] as const)('"%s" selects cluster %s, membership %s and strategy %s', ([flags, cluster, membership, strategy]) => {
+    expect(parseNode(flags)).toMatchObject({ cluster, membership, strategy });
+  });
+
+  test('collects repeated seeds and tags from flags and variables', () => {
+    const expected = { join: ['a:1', 'b:1', 'c:1'], tags: { roles: 'x,y', url: 'a=b' } };
+    expect(parseNode('-join=a:1,b:1 -join=c:1 -tag=roles=x,y -tag=url=a=b')).toMatchObject(expected);
+    expect(parseNode('', { PEERSTER_JOIN: 'a:1, b:1,c:1', PEERSTER_TAG: 'roles=x,y,url=a=b' })).toMatchObject(expected);
+  });
+
+  test.for([
+    ['-membership', '-membership requires a cluster'],
+    ['-join=a:1 -membership=false', '-join cannot be combined'],
+    ['-tag=a=b', '-tag requires membership'],
+    ['-join=a:1 -tag=worker', 'must be KEY=VALUE'],
+    ['-join=a:1 -simple', 'simple mode is not supported'],
+  ] as const)('rejects "%s"', ([flags, error]) => {
+    expect(() => parseNode(flags)).toThrow(error);
+  });
+});

@@ -1,13 +1,20 @@
-// Warns about datagrams that a node drops because the sender is in another cluster, or only one side is in a cluster.
+// Warns about datagrams that a node drops because the sender's cluster name or cluster key differs from its own.
 
 import { formatAddress } from '../../core/protocol/address.js';
 import type { ClusterHeader } from '../../core/protocol/cluster.js';
-import type { NodeEvent } from '../../core/protocol/events.js';
+import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
 
 /** Maximum number of senders to warn about per minute. */
 const MAX_WARNED_SENDERS = 8;
+
+const KEY_MISMATCHES: Readonly<Partial<Record<DropReason, string>>> = {
+  'wrong-key':
+    'the sender has a different cluster key or cluster name, or the datagrams were altered; give both nodes the same -cluster-key and -cluster',
+  unencrypted: 'this node encrypts its traffic but the sender has no cluster key; start the sender with -cluster-key',
+  'no-key': 'the sender encrypts its traffic but this node has no cluster key; start this node with -cluster-key',
+};
 
 /** Returns a listener for `dropped` events that logs cluster mismatches without flooding the log. */
 export function createClusterWarner(
@@ -17,10 +24,12 @@ export function createClusterWarner(
 ): (event: NodeEvent) => void {
   const throttle = new LogThrottle(MAX_WARNED_SENDERS, now);
   return (event) => {
-    if (event.kind !== 'dropped' || (event.reason !== 'wrong-cluster' && event.header === undefined)) return;
+    if (event.kind !== 'dropped') return;
+    const keyMismatch = KEY_MISMATCHES[event.reason];
+    if (keyMismatch === undefined && event.reason !== 'wrong-cluster' && event.header === undefined) return;
     const peer = formatAddress(event.from);
     if (!throttle.allows(peer)) return;
-    report('warn', `dropping datagrams from ${peer}: ${describeMismatch(cluster, event.header)}`, {
+    report('warn', `dropping datagrams from ${peer}: ${keyMismatch ?? describeMismatch(cluster, event.header)}`, {
       peer,
       reason: event.reason,
     });
