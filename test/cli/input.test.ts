@@ -40,7 +40,7 @@ describe('reading from standard input', () => {
     expect((await run(['messages', ...to])).stdout).toContain(`${origin}  2`);
   });
 
-  test('send publishes standard input unchanged with --file, and messages prints it safely or without loss', async () => {
+  test('send --file publishes standard input unchanged, and messages prints it safely or without loss', async () => {
     const to = ['--network', 'topics'];
     const payload = Buffer.from([0xff, 0xfe, 0, 0x1b, 0x0a]);
     await run(['network', 'create', '-', ...to], Buffer.from(`${PAIR}cluster: prod\n`));

@@ -1619,13 +1619,6 @@ type SendMessageRequest struct {
 	// The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
 	// Exactly one of `text` and `data` is required.
 	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
-	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-	// `destination`.
-	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof" json:"data,omitempty"`
-	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
-	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-	// Requires a cluster, and cannot be combined with `destination`.
-	Topic string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Optional. The name of the node that should receive the message privately. If empty, the message is published to all
 	// nodes.
 	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
@@ -1640,7 +1633,14 @@ type SendMessageRequest struct {
 	// rumors.
 	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
 	// Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline.
-	Timeout       *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+	// `destination`.
+	Data []byte `protobuf:"bytes,6,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	// Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+	// and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+	// Requires a cluster, and cannot be combined with `destination`.
+	Topic         string `protobuf:"bytes,7,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1682,20 +1682,6 @@ func (x *SendMessageRequest) GetText() string {
 	return ""
 }
 
-func (x *SendMessageRequest) GetData() []byte {
-	if x != nil {
-		return x.Data
-	}
-	return nil
-}
-
-func (x *SendMessageRequest) GetTopic() string {
-	if x != nil {
-		return x.Topic
-	}
-	return ""
-}
-
 func (x *SendMessageRequest) GetDestination() string {
 	if x != nil {
 		return x.Destination
@@ -1722,6 +1708,20 @@ func (x *SendMessageRequest) GetTimeout() *durationpb.Duration {
 		return x.Timeout
 	}
 	return nil
+}
+
+func (x *SendMessageRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
 }
 
 // Response message for NodeService.SendMessage.
@@ -5347,14 +5347,14 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
 	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\"\xf9\x01\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text\x12\x17\n" +
-	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
-	"\x05topic\x18\a \x01(\tR\x05topic\x12 \n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
 	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
-	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeoutB\a\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x17\n" +
+	"\x04data\x18\x06 \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
+	"\x05topic\x18\a \x01(\tR\x05topicB\a\n" +
 	"\x05_data\"\x85\x01\n" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +

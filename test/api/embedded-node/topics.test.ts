@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/index.js';
 import { main } from '../../../src/cli/main.js';
+import { EventKind, type TraceEvent } from '../../../src/gen/peerster/v1/node.js';
 import type { EmbeddedNode } from '../../../src/index.js';
 import { FakeIo } from '../../cli/fake-io.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -70,6 +71,34 @@ test('a peer catches up on binary messages from disk, and a backup exports them 
   const io = new FakeIo();
   await main(['log', 'export', backup], io);
   expect(JSON.parse(io.stdout.split('\n')[0] as string)).toMatchObject({ data: '/wAA', topic: 't' });
+});
+
+test('a topic filter reports gaps, and pages through a rare topic without empty pages', async () => {
+  const ann = await startNode('Ann', { cluster: 'red', settings: { maxLogEntries: 4 } });
+  const sent = await Promise.all(Array.from({ length: 10 }, () => ann.send('old', { topic: 'busy' })));
+  const bob = await startNode('Bob', { cluster: 'red', uiPort: 0, peers: [ann] });
+  await bob.awaitMessage(sent[9] as (typeof sent)[number]);
+  for (const topic of ['rare', 'busy', 'rare', 'busy']) await bob.send(topic, { topic });
+  const { rpc } = connect(bob);
+  for (const newestFirst of [false, true]) {
+    const pages: string[] = [];
+    let pageToken = '';
+    do {
+      const page = await rpc.listMessages({ filter: { topic: 'rare' }, pageSize: 1, pageToken, newestFirst });
+      pages.push(page.messages.map(({ gap, text }) => (gap === undefined ? text : 'gap')).join());
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+    expect(newestFirst ? pages.toReversed() : pages).toEqual(['gap', 'rare', 'rare']);
+  }
+});
+
+test('WatchEvents returns a binary payload in data', async () => {
+  const ann = await startNode('Ann', { cluster: 'red', uiPort: 0 });
+  const onSubscribed = (): void => void ann.send(NUL, { topic: 't' });
+  const events = connect(ann).events([EventKind.EVENT_KIND_CLIENT], { onSubscribed });
+  const { text, data, topic } = (await events.next()).value as TraceEvent;
+  await events.return();
+  expect([text, hex(data), topic]).toEqual(['', '00', 't']);
 });
 
 test('a node refuses invalid content and publishes nothing', async () => {

@@ -102,7 +102,7 @@ def links_across(groups: Iterable[Nodes], one_way: bool) -> npb.LinkSelection:
 
 def binary_payload(payload: bytes) -> bytes:
     """Copies a bytes-like object. Unlike ``bytes(payload)``, raises TypeError for an integer or a list."""
-    return memoryview(payload).tobytes()
+    return bytes(memoryview(payload))
 
 
 def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef, topic: str) -> pb.MessageFilter:

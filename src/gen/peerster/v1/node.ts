@@ -838,19 +838,6 @@ export interface SendMessageRequest {
    */
   text: string;
   /**
-   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-   * `destination`.
-   */
-  data?:
-    | Uint8Array
-    | undefined;
-  /**
-   * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
-   * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-   * Requires a cluster, and cannot be combined with `destination`.
-   */
-  topic: string;
-  /**
    * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
    * nodes.
    */
@@ -870,7 +857,22 @@ export interface SendMessageRequest {
    */
   minReplicas: number;
   /** Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline. */
-  timeout: Duration | undefined;
+  timeout:
+    | Duration
+    | undefined;
+  /**
+   * The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+   * `destination`.
+   */
+  data?:
+    | Uint8Array
+    | undefined;
+  /**
+   * Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+   * and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+   * Requires a cluster, and cannot be combined with `destination`.
+   */
+  topic: string;
 }
 
 /** Response message for NodeService.SendMessage. */
@@ -3394,19 +3396,13 @@ export const NodeStorage: MessageFns<NodeStorage> = {
 };
 
 function createBaseSendMessageRequest(): SendMessageRequest {
-  return { text: "", data: undefined, topic: "", destination: "", requestId: "", minReplicas: 0, timeout: undefined };
+  return { text: "", destination: "", requestId: "", minReplicas: 0, timeout: undefined, data: undefined, topic: "" };
 }
 
 export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   encode(message: SendMessageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.text !== "") {
       writer.uint32(10).string(message.text);
-    }
-    if (message.data !== undefined) {
-      writer.uint32(50).bytes(message.data);
-    }
-    if (message.topic !== "") {
-      writer.uint32(58).string(message.topic);
     }
     if (message.destination !== "") {
       writer.uint32(18).string(message.destination);
@@ -3419,6 +3415,12 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     }
     if (message.timeout !== undefined) {
       Duration.encode(message.timeout, writer.uint32(42).fork()).join();
+    }
+    if (message.data !== undefined) {
+      writer.uint32(50).bytes(message.data);
+    }
+    if (message.topic !== "") {
+      writer.uint32(58).string(message.topic);
     }
     return writer;
   },
@@ -3442,22 +3444,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             }
 
             message.text = reader.string();
-            continue;
-          }
-          case 6: {
-            if (tag !== 50) {
-              break;
-            }
-
-            message.data = reader.bytes();
-            continue;
-          }
-          case 7: {
-            if (tag !== 58) {
-              break;
-            }
-
-            message.topic = reader.string();
             continue;
           }
           case 2: {
@@ -3492,6 +3478,22 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             message.timeout = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3507,8 +3509,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   fromJSON(object: any): SendMessageRequest {
     return {
       text: isSet(object.text) ? globalThis.String(object.text) : "",
-      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
-      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
       destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
       requestId: isSet(object.requestId)
         ? globalThis.String(object.requestId)
@@ -3521,6 +3521,8 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
         ? globalThis.Number(object.min_replicas)
         : 0,
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+      data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
+      topic: isSet(object.topic) ? globalThis.String(object.topic) : "",
     };
   },
 
@@ -3528,12 +3530,6 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     const obj: any = {};
     if (message.text !== "") {
       obj.text = message.text;
-    }
-    if (message.data !== undefined) {
-      obj.data = base64FromBytes(message.data);
-    }
-    if (message.topic !== "") {
-      obj.topic = message.topic;
     }
     if (message.destination !== "") {
       obj.destination = message.destination;
@@ -3547,6 +3543,12 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     if (message.timeout !== undefined) {
       obj.timeout = Duration.toJSON(message.timeout);
     }
+    if (message.data !== undefined) {
+      obj.data = base64FromBytes(message.data);
+    }
+    if (message.topic !== "") {
+      obj.topic = message.topic;
+    }
     return obj;
   },
 
@@ -3556,14 +3558,14 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
   fromPartial(object: DeepPartial<SendMessageRequest>): SendMessageRequest {
     const message = createBaseSendMessageRequest();
     message.text = object.text ?? "";
-    message.data = object.data ?? undefined;
-    message.topic = object.topic ?? "";
     message.destination = object.destination ?? "";
     message.requestId = object.requestId ?? "";
     message.minReplicas = object.minReplicas ?? 0;
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
+    message.data = object.data ?? undefined;
+    message.topic = object.topic ?? "";
     return message;
   },
 };
@@ -9159,7 +9161,8 @@ export const NodeServiceDefinition = {
      * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
      * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
      * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-     *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+     *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
+     *   message.
      * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
      * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
@@ -9573,7 +9576,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
+   *   message.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
@@ -9890,7 +9894,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
    * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
    * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+   *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
+   *   message.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.

@@ -311,7 +311,12 @@ class Node:
         return convert(models.SentBatch, await self._call(self._rpc.BatchSendMessages, request, timeout=None))
 
     async def messages(
-        self, *, origin: NodeRef = "", kind: MessageKind | str | None = None, conversation: NodeRef = "", topic: str = ""
+        self,
+        *,
+        origin: NodeRef = "",
+        kind: MessageKind | str | None = None,
+        conversation: NodeRef = "",
+        topic: str = "",
     ) -> list[models.Message]:
         """Returns the messages in the node's log, oldest first.
 

@@ -879,24 +879,15 @@ class SendMessageRequest(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
     DESTINATION_FIELD_NUMBER: builtins.int
     REQUEST_ID_FIELD_NUMBER: builtins.int
     MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
+    DATA_FIELD_NUMBER: builtins.int
+    TOPIC_FIELD_NUMBER: builtins.int
     text: builtins.str
     """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
     Exactly one of `text` and `data` is required.
-    """
-    data: builtins.bytes
-    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
-    `destination`.
-    """
-    topic: builtins.str
-    """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
-    and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
-    Requires a cluster, and cannot be combined with `destination`.
     """
     destination: builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
@@ -914,6 +905,15 @@ class SendMessageRequest(google.protobuf.message.Message):
     memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
     rumors.
     """
+    data: builtins.bytes
+    """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
+    `destination`.
+    """
+    topic: builtins.str
+    """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
+    and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
+    Requires a cluster, and cannot be combined with `destination`.
+    """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline."""
@@ -922,12 +922,12 @@ class SendMessageRequest(google.protobuf.message.Message):
         self,
         *,
         text: builtins.str = ...,
-        data: builtins.bytes | None = ...,
-        topic: builtins.str = ...,
         destination: builtins.str = ...,
         request_id: builtins.str = ...,
         min_replicas: builtins.int = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        data: builtins.bytes | None = ...,
+        topic: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_data", b"_data", "data", b"data", "timeout", b"timeout"]) -> builtins.bool: ...
     def ClearField(self, field_name: typing.Literal["_data", b"_data", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "request_id", b"request_id", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...

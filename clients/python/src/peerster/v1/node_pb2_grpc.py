@@ -178,7 +178,8 @@ class NodeServiceServicer(object):
         - INVALID_ARGUMENT (TEXT_TOO_LONG): The payload exceeds 8,192 bytes.
         - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
         - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, the topic is invalid, both `text` and `data` are
-        set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple message.
+        set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
+        message.
         - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
         - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
         - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
