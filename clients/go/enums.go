@@ -54,6 +54,36 @@ const (
 	GapDeclined = pb.GapReason_GAP_REASON_DECLINED
 )
 
+// Member states, for the State field of a Member and the States field of a MemberFilter.
+const (
+	// MemberAlive is the state of a member to which a path of working links leads.
+	MemberAlive = pb.MemberState_MEMBER_STATE_ALIVE
+	// MemberFailed is the state of a member that has crashed or is on the other side of a partition.
+	MemberFailed = pb.MemberState_MEMBER_STATE_FAILED
+	// MemberLeft is the state of a member that announced that it is leaving.
+	MemberLeft = pb.MemberState_MEMBER_STATE_LEFT
+)
+
+// Reasons for a change to a member, for the Reason field of a Member or a MemberChange.
+const (
+	// ReasonJoined means that the node learned of a new member.
+	ReasonJoined = pb.MemberChangeReason_MEMBER_CHANGE_REASON_JOINED
+	// ReasonRecovered means that a failed member became reachable again without a restart.
+	ReasonRecovered = pb.MemberChangeReason_MEMBER_CHANGE_REASON_RECOVERED
+	// ReasonRestarted means that the member is running with a new epoch.
+	ReasonRestarted = pb.MemberChangeReason_MEMBER_CHANGE_REASON_RESTARTED
+	// ReasonUpdated means that the member's tags or address changed.
+	ReasonUpdated = pb.MemberChangeReason_MEMBER_CHANGE_REASON_UPDATED
+	// ReasonUnreachable means that the member failed because no path of working links leads to it.
+	ReasonUnreachable = pb.MemberChangeReason_MEMBER_CHANGE_REASON_UNREACHABLE
+	// ReasonLeft means that the member shut down gracefully.
+	ReasonLeft = pb.MemberChangeReason_MEMBER_CHANGE_REASON_LEFT
+	// ReasonNameConflict means that the member left because an older member has the same name.
+	ReasonNameConflict = pb.MemberChangeReason_MEMBER_CHANGE_REASON_NAME_CONFLICT
+	// ReasonForgotten means that the node removed a failed or departed member from its list.
+	ReasonForgotten = pb.MemberChangeReason_MEMBER_CHANGE_REASON_FORGOTTEN
+)
+
 // Outcomes of a run. See docs/concepts/outcomes.md.
 const (
 	// OutcomePass means that no check failed.

@@ -28,24 +28,42 @@ import (
 //
 // Only one goroutine may read from a Watch at a time. Close may be called from any goroutine.
 type Watch struct {
+	subscription
+	request *pb.WatchRumorsRequest
+	stream  pb.NodeService_WatchRumorsClient
+	dedup   *dedup
+	unread  []*pb.NodeMessage // received but not yet yielded; kept between calls to All
+}
+
+// subscription is the connection state that [Watch] and [MemberWatch] have in common.
+type subscription struct {
 	node         *Node
 	ctx          context.Context
 	cancel       context.CancelFunc
-	request      *pb.WatchRumorsRequest
-	stream       pb.NodeService_WatchRumorsClient
 	streamCtx    context.Context // context of the current stream and its auxiliary calls
 	cancelStream context.CancelFunc
-	dedup        *dedup
-	unread       []*pb.NodeMessage // received but not yet yielded; kept between calls to All
 	backoff      time.Duration
-	// timeout is the maximum wait for each message, or 0 for the default.
+	// item describes what the watch delivers, for error messages.
+	item string
+	// timeout is the maximum wait for each item, or 0 for the default.
 	timeout time.Duration
 	// isPassive is true if reading must not advance an emulated network.
 	isPassive bool
 	isVirtual bool
 }
 
-// WatchOption configures [Node.Watch] and [Network.Watch].
+// newWatch returns a watch that has the options applied and is not subscribed yet.
+func (n *Node) newWatch(ctx context.Context, item string, options []WatchOption) *Watch {
+	ctx, cancel := context.WithCancel(ctx)
+	base := subscription{node: n, ctx: ctx, cancel: cancel, backoff: minBackoff, item: item}
+	watch := &Watch{subscription: base, request: &pb.WatchRumorsRequest{}, dedup: newDedup()}
+	for _, option := range options {
+		option(watch)
+	}
+	return watch
+}
+
+// WatchOption configures [Node.Watch], [Network.Watch] and [Node.WatchMembers].
 type WatchOption func(*Watch)
 
 // defaultVirtualTimeout is the default wait for each message on an emulated network, in virtual time.
@@ -87,13 +105,9 @@ func WithoutAdvancingTime() WatchOption {
 //
 // Watch fails with codes.Unavailable if the node is unreachable or does not respond within 30 seconds.
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	watch := &Watch{node: n, ctx: ctx, cancel: cancel, request: &pb.WatchRumorsRequest{}, dedup: newDedup(), backoff: minBackoff}
-	for _, option := range options {
-		option(watch)
-	}
+	watch := n.newWatch(ctx, "message", options)
 	if err := watch.subscribe(!watch.request.FromBeginning && watch.request.ResumeToken == ""); err != nil {
-		cancel()
+		watch.Close()
 		return nil, err
 	}
 	return watch, nil
@@ -132,7 +146,7 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 			}
 			response, err := w.recvWithTimeout()
 			if err != nil {
-				if err := w.resume(err); err != nil {
+				if err := w.resume(err, func() error { return w.subscribe(false) }); err != nil {
 					yield(nil, err)
 					return
 				}
@@ -148,22 +162,26 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 
 // recvWithTimeout calls recv and enforces the watch's timeout even if the server hangs. An emulated network has no
 // real-time limit, because simulating the timeout can take arbitrarily long.
-func (w *Watch) recvWithTimeout() (*pb.WatchRumorsResponse, error) {
+func (w *Watch) recvWithTimeout() (response *pb.WatchRumorsResponse, err error) {
 	if w.isVirtual || w.timeout == 0 {
 		return w.recv()
 	}
 	limit := max(w.timeout, w.timeout+resubscribeTimeout) // max guards against overflow.
-	return w.receiveWithin(limit, timedOut(w.timeout), w.recv)
+	err = w.within(limit, w.timedOut(w.timeout), func() (err error) {
+		response, err = w.recv()
+		return err
+	})
+	return response, err
 }
 
-// receiveWithin calls receive. If that takes longer than limit, it cancels the stream and returns timeoutErr.
-func (w *Watch) receiveWithin(limit time.Duration, timeoutErr error, receive func() (*pb.WatchRumorsResponse, error)) (*pb.WatchRumorsResponse, error) {
-	timer := time.AfterFunc(limit, w.cancelStream)
-	response, err := receive()
-	if !timer.Stop() && w.ctx.Err() == nil {
-		return nil, timeoutErr
+// within calls receive. If that takes longer than limit, it cancels the stream and returns timeoutErr.
+func (s *subscription) within(limit time.Duration, timeoutErr error, receive func() error) error {
+	timer := time.AfterFunc(limit, s.cancelStream)
+	err := receive()
+	if !timer.Stop() && s.ctx.Err() == nil {
+		return timeoutErr
 	}
-	return response, err
+	return err
 }
 
 // recv returns the next response. If the watch advances virtual time or has a timeout, recv first waits until a message
@@ -190,34 +208,41 @@ func (w *Watch) awaitMessage() error {
 	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
 		return err
 	}
-	timeout := timedOut(limit)
+	timeout := w.timedOut(limit)
 	if page.Explanation != "" {
 		timeout.Message += ": " + page.Explanation
 	}
 	return timeout
 }
 
-func timedOut(limit time.Duration) *Error {
-	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: fmt.Sprintf("no message received within %v", limit)}
+func (s *subscription) timedOut(limit time.Duration) *Error {
+	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: fmt.Sprintf("no %s received within %v", s.item, limit)}
+}
+
+// replaceStream cancels the current stream, if any, and calls open, which must receive the first response of a new
+// stream on streamCtx. It fails with codes.Unavailable if the server does not respond in time.
+func (s *subscription) replaceStream(open func() error) error {
+	limit := responseTimeout
+	if s.cancelStream != nil {
+		s.cancelStream()
+		limit = resubscribeTimeout
+		if !s.isVirtual && s.timeout > 0 {
+			limit = min(s.timeout, limit)
+		}
+	}
+	s.streamCtx, s.cancelStream = context.WithCancel(s.node.OutgoingContext(s.ctx))
+	return wrap(s.within(limit, status.Errorf(codes.Unavailable, "no response received within %v", limit), open))
 }
 
 // subscribe replaces the current stream with a new stream that starts at the stored resume token.
 func (w *Watch) subscribe(fromNow bool) error {
-	if w.cancelStream != nil {
-		w.cancelStream()
-	}
-	w.streamCtx, w.cancelStream = context.WithCancel(w.node.OutgoingContext(w.ctx))
-	limit := responseTimeout
-	if w.stream != nil {
-		limit = resubscribeTimeout
-	}
-	if w.stream != nil && !w.isVirtual && w.timeout > 0 {
-		limit = min(w.timeout, limit)
-	}
-	timeoutErr := status.Errorf(codes.Unavailable, "no response received within %v", limit)
-	first, err := w.receiveWithin(limit, timeoutErr, func() (*pb.WatchRumorsResponse, error) { return w.openStream(fromNow) })
+	var first *pb.WatchRumorsResponse
+	err := w.replaceStream(func() (err error) {
+		first, err = w.openStream(fromNow)
+		return err
+	})
 	if err != nil {
-		return wrap(err)
+		return err
 	}
 	w.isVirtual = first.GetSubscribed().GetVirtualTime()
 	w.read(first)
@@ -266,24 +291,24 @@ func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 
 // resume resubscribes with exponential backoff while errors are transient. It returns nil on success or when the
 // context is done. It returns TIMED_OUT if the node is unavailable for longer than the watch's timeout, in real time.
-func (w *Watch) resume(cause error) error {
+func (s *subscription) resume(cause error, subscribe func() error) error {
 	since := time.Now()
-	for failure := wrap(cause); failure != nil; failure = w.subscribe(false) {
+	for failure := wrap(cause); failure != nil; failure = subscribe() {
 		var e *Error
-		if w.ctx.Err() != nil {
+		if s.ctx.Err() != nil {
 			return nil
 		}
 		if errors.As(failure, &e) && !e.IsTransient() {
 			return failure
 		}
-		if w.timeout > 0 && time.Since(since) > w.timeout {
-			return timedOut(w.timeout)
+		if s.timeout > 0 && time.Since(since) > s.timeout {
+			return s.timedOut(s.timeout)
 		}
 		select {
-		case <-w.ctx.Done():
+		case <-s.ctx.Done():
 			return nil
-		case <-time.After(w.backoff):
-			w.backoff = min(2*w.backoff, maxBackoff)
+		case <-time.After(s.backoff):
+			s.backoff = min(2*s.backoff, maxBackoff)
 		}
 	}
 	return nil

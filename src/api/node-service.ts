@@ -12,6 +12,7 @@ import {
   searchFiles,
   shareFile,
 } from './methods/files.js';
+import { createMemberReaders, joinCluster, updateTags } from './methods/members.js';
 import { awaitRumors, listMessages, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
 import { MessageSender, type PublishListener } from './methods/send.js';
@@ -34,6 +35,9 @@ export function createNodeService(
     addPeer: (request, call) => addPeer(context, request, call),
     removePeer: (request, call) => removePeer(context, request, call),
     listPeers: (request, call) => listPeers(context, request, call),
+    ...createMemberReaders(context),
+    join: (request, call) => joinCluster(context, request, call),
+    updateTags: (request) => updateTags(context.control, request),
     searchFiles: (request, call) => searchFiles(context, request, call),
     cancelSearch: (request, call) => cancelSearch(context, request, call),
     listRoutes: (request, call) => listRoutes(context, request, call),

@@ -16,6 +16,11 @@ const COMMAND_GROUPS = {
     ['peers', "list, add or remove a node's peers"],
     ['routes', "show a node's routing table"],
   ],
+  'Cluster commands': [
+    ['members', "list or watch the members of a node's cluster"],
+    ['join', 'join a running node to a cluster'],
+    ['tags', "list, set or remove a node's tags"],
+  ],
   'Message commands': [
     ['send', 'publish a message, or send a private message to one node'],
     ['messages', 'list the messages that a node has accepted'],

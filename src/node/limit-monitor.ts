@@ -43,6 +43,7 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   requestIdLength: 'refused a request ID that is too long (INVALID_REQUEST)',
   queuedEvents: 'dropped events for a slow watcher, which receives the number of missed events',
   queuedEventBytes: 'dropped events for a slow watcher, which receives the number of missed events',
+  queuedMemberChanges: 'dropped member changes for a slow watcher, which receives a new snapshot instead',
   apiConnections:
     'refused a call because too many connections are in use (TOO_MANY_CONNECTIONS); raise --max-connections',
   spareConnections: 'closed the API connection that was idle the longest; a client may be leaking connections',

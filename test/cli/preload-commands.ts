@@ -6,6 +6,7 @@ import '../../src/cli/conform.js';
 import '../../src/cli/decode.js';
 import '../../src/cli/network/run/run-file.js';
 import '../../src/cli/node-client/files.js';
+import '../../src/cli/node-client/members.js';
 import '../../src/cli/node-client/messages.js';
 import '../../src/cli/node-client/status.js';
 import '../../src/cli/network/up.js';

@@ -337,6 +337,141 @@ func (PeerReachability) EnumDescriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
+// The state of a cluster member, as seen by one node.
+type MemberState int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	MemberState_MEMBER_STATE_UNSPECIFIED MemberState = 0
+	// A path of working links connects the node to the member.
+	MemberState_MEMBER_STATE_ALIVE MemberState = 1
+	// No path of working links connects the node to the member. The member may have crashed, or may be running on the
+	// other side of a partition.
+	MemberState_MEMBER_STATE_FAILED MemberState = 2
+	// The member announced that it is leaving the cluster.
+	MemberState_MEMBER_STATE_LEFT MemberState = 3
+)
+
+// Enum value maps for MemberState.
+var (
+	MemberState_name = map[int32]string{
+		0: "MEMBER_STATE_UNSPECIFIED",
+		1: "MEMBER_STATE_ALIVE",
+		2: "MEMBER_STATE_FAILED",
+		3: "MEMBER_STATE_LEFT",
+	}
+	MemberState_value = map[string]int32{
+		"MEMBER_STATE_UNSPECIFIED": 0,
+		"MEMBER_STATE_ALIVE":       1,
+		"MEMBER_STATE_FAILED":      2,
+		"MEMBER_STATE_LEFT":        3,
+	}
+)
+
+func (x MemberState) Enum() *MemberState {
+	p := new(MemberState)
+	*p = x
+	return p
+}
+
+func (x MemberState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (MemberState) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
+}
+
+func (MemberState) Type() protoreflect.EnumType {
+	return &file_peerster_v1_node_proto_enumTypes[5]
+}
+
+func (x MemberState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use MemberState.Descriptor instead.
+func (MemberState) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+}
+
+// The reason for a change to a cluster member.
+type MemberChangeReason int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	MemberChangeReason_MEMBER_CHANGE_REASON_UNSPECIFIED MemberChangeReason = 0
+	// The node learned of a new member.
+	MemberChangeReason_MEMBER_CHANGE_REASON_JOINED MemberChangeReason = 1
+	// A failed member became reachable again without a restart.
+	MemberChangeReason_MEMBER_CHANGE_REASON_RECOVERED MemberChangeReason = 2
+	// The member is running with a new epoch.
+	MemberChangeReason_MEMBER_CHANGE_REASON_RESTARTED MemberChangeReason = 3
+	// The member's tags or address changed. Its state is the same as before.
+	MemberChangeReason_MEMBER_CHANGE_REASON_UPDATED MemberChangeReason = 4
+	// The member failed because no path of working links leads to it any more.
+	MemberChangeReason_MEMBER_CHANGE_REASON_UNREACHABLE MemberChangeReason = 5
+	// The member shut down gracefully.
+	MemberChangeReason_MEMBER_CHANGE_REASON_LEFT MemberChangeReason = 6
+	// The member left because another member with the same name had started earlier.
+	MemberChangeReason_MEMBER_CHANGE_REASON_NAME_CONFLICT MemberChangeReason = 7
+	// The node removed a failed or departed member from its list. ListMembers no longer returns the member.
+	MemberChangeReason_MEMBER_CHANGE_REASON_FORGOTTEN MemberChangeReason = 8
+)
+
+// Enum value maps for MemberChangeReason.
+var (
+	MemberChangeReason_name = map[int32]string{
+		0: "MEMBER_CHANGE_REASON_UNSPECIFIED",
+		1: "MEMBER_CHANGE_REASON_JOINED",
+		2: "MEMBER_CHANGE_REASON_RECOVERED",
+		3: "MEMBER_CHANGE_REASON_RESTARTED",
+		4: "MEMBER_CHANGE_REASON_UPDATED",
+		5: "MEMBER_CHANGE_REASON_UNREACHABLE",
+		6: "MEMBER_CHANGE_REASON_LEFT",
+		7: "MEMBER_CHANGE_REASON_NAME_CONFLICT",
+		8: "MEMBER_CHANGE_REASON_FORGOTTEN",
+	}
+	MemberChangeReason_value = map[string]int32{
+		"MEMBER_CHANGE_REASON_UNSPECIFIED":   0,
+		"MEMBER_CHANGE_REASON_JOINED":        1,
+		"MEMBER_CHANGE_REASON_RECOVERED":     2,
+		"MEMBER_CHANGE_REASON_RESTARTED":     3,
+		"MEMBER_CHANGE_REASON_UPDATED":       4,
+		"MEMBER_CHANGE_REASON_UNREACHABLE":   5,
+		"MEMBER_CHANGE_REASON_LEFT":          6,
+		"MEMBER_CHANGE_REASON_NAME_CONFLICT": 7,
+		"MEMBER_CHANGE_REASON_FORGOTTEN":     8,
+	}
+)
+
+func (x MemberChangeReason) Enum() *MemberChangeReason {
+	p := new(MemberChangeReason)
+	*p = x
+	return p
+}
+
+func (x MemberChangeReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (MemberChangeReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1_node_proto_enumTypes[6].Descriptor()
+}
+
+func (MemberChangeReason) Type() protoreflect.EnumType {
+	return &file_peerster_v1_node_proto_enumTypes[6]
+}
+
+func (x MemberChangeReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use MemberChangeReason.Descriptor instead.
+func (MemberChangeReason) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+}
+
 // The reason why a file search ended.
 type SearchEndReason int32
 
@@ -379,11 +514,11 @@ func (x SearchEndReason) String() string {
 }
 
 func (SearchEndReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[7].Descriptor()
 }
 
 func (SearchEndReason) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[5]
+	return &file_peerster_v1_node_proto_enumTypes[7]
 }
 
 func (x SearchEndReason) Number() protoreflect.EnumNumber {
@@ -392,7 +527,7 @@ func (x SearchEndReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SearchEndReason.Descriptor instead.
 func (SearchEndReason) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
 }
 
 // The type of a protocol event in a node's trace.
@@ -452,7 +587,8 @@ const (
 	EventKind_EVENT_KIND_ROUTE_REPAIR EventKind = 23
 	// The node skipped rumors of `origin`. `gap` contains the IDs and the reason.
 	EventKind_EVENT_KIND_GAP EventKind = 24
-	// A member of the cluster changed.
+	// A member of the cluster changed. `origin` and `epoch` identify the member, `text` is its address, and `reason` is a
+	// MemberChangeReason in lowercase, for example `name-conflict`. WatchMembers provides the complete member.
 	EventKind_EVENT_KIND_MEMBER EventKind = 25
 	// The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
 	// of the node that refused it.
@@ -532,11 +668,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[6].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[8].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[6]
+	return &file_peerster_v1_node_proto_enumTypes[8]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -545,7 +681,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 // A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
@@ -1251,7 +1387,11 @@ type Node struct {
 	Cluster string `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
 	// is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
-	Stalls        []*ReplicationStall `protobuf:"bytes,21,rep,name=stalls,proto3" json:"stalls,omitempty"`
+	Stalls []*ReplicationStall `protobuf:"bytes,21,rep,name=stalls,proto3" json:"stalls,omitempty"`
+	// A summary of the node's view of its cluster. Unset if the node runs without membership.
+	Membership *MembershipSummary `protobuf:"bytes,22,opt,name=membership,proto3" json:"membership,omitempty"`
+	// True if the node encrypts and authenticates its gossip traffic with a cluster key.
+	Encrypted     bool `protobuf:"varint,23,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1391,6 +1531,111 @@ func (x *Node) GetStalls() []*ReplicationStall {
 	return nil
 }
 
+func (x *Node) GetMembership() *MembershipSummary {
+	if x != nil {
+		return x.Membership
+	}
+	return nil
+}
+
+func (x *Node) GetEncrypted() bool {
+	if x != nil {
+		return x.Encrypted
+	}
+	return false
+}
+
+// A summary of a node's view of its cluster. The member counts include the node itself.
+type MembershipSummary struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the node has reached a seed or needs none, for example because it is a seed itself.
+	Joined bool `protobuf:"varint,1,opt,name=joined,proto3" json:"joined,omitempty"`
+	// The number of members that are alive.
+	AliveCount uint32 `protobuf:"varint,2,opt,name=alive_count,json=aliveCount,proto3" json:"alive_count,omitempty"`
+	// The number of members that have failed and have not been forgotten yet.
+	FailedCount uint32 `protobuf:"varint,3,opt,name=failed_count,json=failedCount,proto3" json:"failed_count,omitempty"`
+	// The number of members that have left and have not been forgotten yet.
+	LeftCount uint32 `protobuf:"varint,4,opt,name=left_count,json=leftCount,proto3" json:"left_count,omitempty"`
+	// The number of members to which the node has a working link.
+	NeighborCount uint32 `protobuf:"varint,5,opt,name=neighbor_count,json=neighborCount,proto3" json:"neighbor_count,omitempty"`
+	// The node's own tags.
+	Tags          map[string]string `protobuf:"bytes,6,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipSummary) Reset() {
+	*x = MembershipSummary{}
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipSummary) ProtoMessage() {}
+
+func (x *MembershipSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipSummary.ProtoReflect.Descriptor instead.
+func (*MembershipSummary) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *MembershipSummary) GetJoined() bool {
+	if x != nil {
+		return x.Joined
+	}
+	return false
+}
+
+func (x *MembershipSummary) GetAliveCount() uint32 {
+	if x != nil {
+		return x.AliveCount
+	}
+	return 0
+}
+
+func (x *MembershipSummary) GetFailedCount() uint32 {
+	if x != nil {
+		return x.FailedCount
+	}
+	return 0
+}
+
+func (x *MembershipSummary) GetLeftCount() uint32 {
+	if x != nil {
+		return x.LeftCount
+	}
+	return 0
+}
+
+func (x *MembershipSummary) GetNeighborCount() uint32 {
+	if x != nil {
+		return x.NeighborCount
+	}
+	return 0
+}
+
+func (x *MembershipSummary) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
 // An origin from which a node has accepted nothing for at least 20 seconds, although a peer has more of its rumors.
 type ReplicationStall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1417,7 +1662,7 @@ type ReplicationStall struct {
 
 func (x *ReplicationStall) Reset() {
 	*x = ReplicationStall{}
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1674,7 @@ func (x *ReplicationStall) String() string {
 func (*ReplicationStall) ProtoMessage() {}
 
 func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[10]
+	mi := &file_peerster_v1_node_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1687,7 @@ func (x *ReplicationStall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationStall.ProtoReflect.Descriptor instead.
 func (*ReplicationStall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReplicationStall) GetOrigin() string {
@@ -1515,7 +1760,7 @@ type Signing struct {
 
 func (x *Signing) Reset() {
 	*x = Signing{}
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1527,7 +1772,7 @@ func (x *Signing) String() string {
 func (*Signing) ProtoMessage() {}
 
 func (x *Signing) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[11]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1540,7 +1785,7 @@ func (x *Signing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signing.ProtoReflect.Descriptor instead.
 func (*Signing) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{11}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Signing) GetPublicKey() string {
@@ -1571,7 +1816,7 @@ type NodeStorage struct {
 
 func (x *NodeStorage) Reset() {
 	*x = NodeStorage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +1828,7 @@ func (x *NodeStorage) String() string {
 func (*NodeStorage) ProtoMessage() {}
 
 func (x *NodeStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +1841,7 @@ func (x *NodeStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStorage.ProtoReflect.Descriptor instead.
 func (*NodeStorage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NodeStorage) GetDataDirectory() string {
@@ -1647,7 +1892,7 @@ type SendMessageRequest struct {
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1659,7 +1904,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1672,7 +1917,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SendMessageRequest) GetText() string {
@@ -1741,7 +1986,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1753,7 +1998,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1766,7 +2011,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SendMessageResponse) GetOrigin() string {
@@ -1822,7 +2067,7 @@ type BatchSendMessagesRequest struct {
 
 func (x *BatchSendMessagesRequest) Reset() {
 	*x = BatchSendMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +2079,7 @@ func (x *BatchSendMessagesRequest) String() string {
 func (*BatchSendMessagesRequest) ProtoMessage() {}
 
 func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +2092,7 @@ func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchSendMessagesRequest) GetTexts() []string {
@@ -1911,7 +2156,7 @@ type BatchSendMessagesResponse struct {
 
 func (x *BatchSendMessagesResponse) Reset() {
 	*x = BatchSendMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2168,7 @@ func (x *BatchSendMessagesResponse) String() string {
 func (*BatchSendMessagesResponse) ProtoMessage() {}
 
 func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2181,7 @@ func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BatchSendMessagesResponse) GetOrigin() string {
@@ -1994,7 +2239,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2006,7 +2251,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2019,7 +2264,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MessageFilter) GetOrigin() string {
@@ -2073,7 +2318,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2085,7 +2330,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2098,7 +2343,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListMessagesRequest) GetPageSize() int32 {
@@ -2156,7 +2401,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2168,7 +2413,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2181,7 +2426,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
@@ -2235,7 +2480,7 @@ type WatchRumorsRequest struct {
 
 func (x *WatchRumorsRequest) Reset() {
 	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2492,7 @@ func (x *WatchRumorsRequest) String() string {
 func (*WatchRumorsRequest) ProtoMessage() {}
 
 func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2505,7 @@ func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
 func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchRumorsRequest) GetResumeToken() string {
@@ -2317,7 +2562,7 @@ type WatchRumorsResponse struct {
 
 func (x *WatchRumorsResponse) Reset() {
 	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2574,7 @@ func (x *WatchRumorsResponse) String() string {
 func (*WatchRumorsResponse) ProtoMessage() {}
 
 func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2587,7 @@ func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
 func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
@@ -2427,7 +2672,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2439,7 +2684,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2452,7 +2697,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Subscribed) GetLogReset() bool {
@@ -2481,7 +2726,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2738,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2751,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -2525,7 +2770,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2782,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2795,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 // Request message for NodeService.AddPeer.
@@ -2564,7 +2809,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2576,7 +2821,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2589,7 +2834,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -2610,7 +2855,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2867,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2880,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -2656,7 +2901,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2668,7 +2913,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2681,7 +2926,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -2700,7 +2945,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2957,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2970,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 // Request message for NodeService.ListPeers.
@@ -2742,7 +2987,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2754,7 +2999,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2767,7 +3012,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -2797,7 +3042,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2809,7 +3054,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2822,7 +3067,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -2861,7 +3106,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2873,7 +3118,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2886,7 +3131,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Peer) GetAddress() string {
@@ -2931,6 +3176,800 @@ func (x *Peer) GetReachability() PeerReachability {
 	return PeerReachability_PEER_REACHABILITY_UNSPECIFIED
 }
 
+// A member of a cluster, as seen by one node.
+type Member struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the member. A list contains each name at most once.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`).
+	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The member's gossip address, as `ip:port`. On an emulated network, this is the member's name.
+	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
+	// The current state of the member.
+	State MemberState `protobuf:"varint,4,opt,name=state,proto3,enum=peerster.v1.MemberState" json:"state,omitempty"`
+	// The reason for the last change of the member's state or epoch. An update of its tags does not change this field.
+	Reason MemberChangeReason `protobuf:"varint,5,opt,name=reason,proto3,enum=peerster.v1.MemberChangeReason" json:"reason,omitempty"`
+	// The time at which this node saw the last change of the member's state or epoch.
+	ChangeTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
+	// The member's tags, for example `role: worker`.
+	Tags map[string]string `protobuf:"bytes,7,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The names of the members to which this member has a link, in ascending order. Empty unless the member is alive.
+	// WatchMembers does not report changes that affect only this field.
+	Neighbors []string `protobuf:"bytes,8,rep,name=neighbors,proto3" json:"neighbors,omitempty"`
+	// True if the member is the node that serves the call.
+	Local         bool `protobuf:"varint,9,opt,name=local,proto3" json:"local,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Member) Reset() {
+	*x = Member{}
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Member) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Member) ProtoMessage() {}
+
+func (x *Member) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Member.ProtoReflect.Descriptor instead.
+func (*Member) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Member) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Member) GetEpoch() string {
+	if x != nil {
+		return x.Epoch
+	}
+	return ""
+}
+
+func (x *Member) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Member) GetState() MemberState {
+	if x != nil {
+		return x.State
+	}
+	return MemberState_MEMBER_STATE_UNSPECIFIED
+}
+
+func (x *Member) GetReason() MemberChangeReason {
+	if x != nil {
+		return x.Reason
+	}
+	return MemberChangeReason_MEMBER_CHANGE_REASON_UNSPECIFIED
+}
+
+func (x *Member) GetChangeTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ChangeTime
+	}
+	return nil
+}
+
+func (x *Member) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *Member) GetNeighbors() []string {
+	if x != nil {
+		return x.Neighbors
+	}
+	return nil
+}
+
+func (x *Member) GetLocal() bool {
+	if x != nil {
+		return x.Local
+	}
+	return false
+}
+
+// Criteria for selecting members. A member must match every field that is set.
+type MemberFilter struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. Matches only members that are in one of these states.
+	States []MemberState `protobuf:"varint,1,rep,packed,name=states,proto3,enum=peerster.v1.MemberState" json:"states,omitempty"`
+	// Optional. Matches only members that have all of these tags, with exactly these values.
+	Tags          map[string]string `protobuf:"bytes,2,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberFilter) Reset() {
+	*x = MemberFilter{}
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberFilter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberFilter) ProtoMessage() {}
+
+func (x *MemberFilter) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberFilter.ProtoReflect.Descriptor instead.
+func (*MemberFilter) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *MemberFilter) GetStates() []MemberState {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *MemberFilter) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+// Request message for NodeService.ListMembers.
+type ListMembersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. The maximum number of members to return. The default is 1,000, and values above 10,000 are reduced to
+	// 10,000.
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// Optional. The `next_page_token` from a previous ListMembers response. If empty, the first page is returned.
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Optional. The criteria that members must match. If unset, all members are returned.
+	Filter *MemberFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Optional. The `revision` from an earlier ListMembers or WatchMembers response. Required if `wait_timeout` is set.
+	Revision string `protobuf:"bytes,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Optional. The maximum time to wait until the node's revision differs from `revision` (long polling). A change to
+	// any member ends the wait, regardless of the filter. If the timeout expires, the call returns the unchanged list. On
+	// an emulated network, the timeout is in virtual time, which advances while the call waits.
+	WaitTimeout   *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMembersRequest) Reset() {
+	*x = ListMembersRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMembersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMembersRequest) ProtoMessage() {}
+
+func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
+func (*ListMembersRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ListMembersRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListMembersRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListMembersRequest) GetFilter() *MemberFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *ListMembersRequest) GetRevision() string {
+	if x != nil {
+		return x.Revision
+	}
+	return ""
+}
+
+func (x *ListMembersRequest) GetWaitTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.WaitTimeout
+	}
+	return nil
+}
+
+// Response message for NodeService.ListMembers.
+type ListMembersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The matching members, ordered by name.
+	Members []*Member `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	// The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// An opaque token that changes with every change that WatchMembers reports.
+	Revision      string `protobuf:"bytes,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMembersResponse) Reset() {
+	*x = ListMembersResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMembersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMembersResponse) ProtoMessage() {}
+
+func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
+func (*ListMembersResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *ListMembersResponse) GetMembers() []*Member {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *ListMembersResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListMembersResponse) GetRevision() string {
+	if x != nil {
+		return x.Revision
+	}
+	return ""
+}
+
+// Request message for NodeService.WatchMembers.
+type WatchMembersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchMembersRequest) Reset() {
+	*x = WatchMembersRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchMembersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchMembersRequest) ProtoMessage() {}
+
+func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
+func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+}
+
+// Response message for NodeService.WatchMembers.
+type WatchMembersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The content of this response.
+	//
+	// Types that are valid to be assigned to Event:
+	//
+	//	*WatchMembersResponse_Snapshot
+	//	*WatchMembersResponse_Change
+	Event isWatchMembersResponse_Event `protobuf_oneof:"event"`
+	// The node's revision after this response (see `ListMembersResponse.revision`).
+	Revision string `protobuf:"bytes,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// True if the node runs in an emulated network (see `Subscribed.virtual_time`).
+	VirtualTime   bool `protobuf:"varint,4,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchMembersResponse) Reset() {
+	*x = WatchMembersResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchMembersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchMembersResponse) ProtoMessage() {}
+
+func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
+func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *WatchMembersResponse) GetEvent() isWatchMembersResponse_Event {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+func (x *WatchMembersResponse) GetSnapshot() *MemberSnapshot {
+	if x != nil {
+		if x, ok := x.Event.(*WatchMembersResponse_Snapshot); ok {
+			return x.Snapshot
+		}
+	}
+	return nil
+}
+
+func (x *WatchMembersResponse) GetChange() *MemberChange {
+	if x != nil {
+		if x, ok := x.Event.(*WatchMembersResponse_Change); ok {
+			return x.Change
+		}
+	}
+	return nil
+}
+
+func (x *WatchMembersResponse) GetRevision() string {
+	if x != nil {
+		return x.Revision
+	}
+	return ""
+}
+
+func (x *WatchMembersResponse) GetVirtualTime() bool {
+	if x != nil {
+		return x.VirtualTime
+	}
+	return false
+}
+
+type isWatchMembersResponse_Event interface {
+	isWatchMembersResponse_Event()
+}
+
+type WatchMembersResponse_Snapshot struct {
+	// The complete list of members, which replaces everything that the client has received before. This is always the
+	// first response.
+	Snapshot *MemberSnapshot `protobuf:"bytes,1,opt,name=snapshot,proto3,oneof"`
+}
+
+type WatchMembersResponse_Change struct {
+	// A change to one member.
+	Change *MemberChange `protobuf:"bytes,2,opt,name=change,proto3,oneof"`
+}
+
+func (*WatchMembersResponse_Snapshot) isWatchMembersResponse_Event() {}
+
+func (*WatchMembersResponse_Change) isWatchMembersResponse_Event() {}
+
+// The members of a cluster at one point in time.
+type MemberSnapshot struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All members, ordered by name.
+	Members []*Member `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	// The number of changes that this snapshot replaces because the client was reading too slowly. Always 0 in the first
+	// snapshot of a stream.
+	MissedChangeCount uint32 `protobuf:"varint,2,opt,name=missed_change_count,json=missedChangeCount,proto3" json:"missed_change_count,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *MemberSnapshot) Reset() {
+	*x = MemberSnapshot{}
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberSnapshot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberSnapshot) ProtoMessage() {}
+
+func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberSnapshot.ProtoReflect.Descriptor instead.
+func (*MemberSnapshot) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *MemberSnapshot) GetMembers() []*Member {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *MemberSnapshot) GetMissedChangeCount() uint32 {
+	if x != nil {
+		return x.MissedChangeCount
+	}
+	return 0
+}
+
+// A change to one member of a cluster.
+type MemberChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The member after the change. If the reason is MEMBER_CHANGE_REASON_FORGOTTEN, this is the removed member.
+	Member *Member `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	// The reason for this change.
+	Reason MemberChangeReason `protobuf:"varint,2,opt,name=reason,proto3,enum=peerster.v1.MemberChangeReason" json:"reason,omitempty"`
+	// The time at which the node saw this change.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberChange) Reset() {
+	*x = MemberChange{}
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberChange) ProtoMessage() {}
+
+func (x *MemberChange) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberChange.ProtoReflect.Descriptor instead.
+func (*MemberChange) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *MemberChange) GetMember() *Member {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *MemberChange) GetReason() MemberChangeReason {
+	if x != nil {
+		return x.Reason
+	}
+	return MemberChangeReason_MEMBER_CHANGE_REASON_UNSPECIFIED
+}
+
+func (x *MemberChange) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+// Request message for NodeService.Join.
+type JoinRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The gossip addresses of 1 to 64 members, as `host:port` or `[ipv6]:port`. A host name stands for all of
+	// its addresses. In a testbed network, a node's name also serves as an address.
+	Addresses []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// Optional. The maximum time to wait for a response. The default is 10 seconds or three times the failure detection
+	// time, whichever is longer. On an emulated network, the timeout is in virtual time, which advances while the call
+	// waits.
+	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JoinRequest) Reset() {
+	*x = JoinRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JoinRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JoinRequest) ProtoMessage() {}
+
+func (x *JoinRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
+func (*JoinRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *JoinRequest) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *JoinRequest) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
+// Response message for NodeService.Join.
+type JoinResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The addresses that the node had reached when the call returned, with host names resolved. Empty only if all
+	// addresses belong to this node, so every node of a cluster can be given the same request.
+	ReachedAddresses []string `protobuf:"bytes,1,rep,name=reached_addresses,json=reachedAddresses,proto3" json:"reached_addresses,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *JoinResponse) Reset() {
+	*x = JoinResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JoinResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JoinResponse) ProtoMessage() {}
+
+func (x *JoinResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
+func (*JoinResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *JoinResponse) GetReachedAddresses() []string {
+	if x != nil {
+		return x.ReachedAddresses
+	}
+	return nil
+}
+
+// Request message for NodeService.UpdateTags.
+type UpdateTagsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Optional. The tags to add or overwrite. A key consists of ASCII letters, digits, `.`, `_`, `-` and `/`, and starts
+	// with a letter or digit. A value is any text without control characters, and may be empty. All tags of a node must
+	// fit in 512 bytes, where each tag counts as its key, its value and two more bytes.
+	Tags map[string]string `protobuf:"bytes,1,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Optional. The keys of the tags to remove. Keys that the node does not have are ignored.
+	RemoveKeys    []string `protobuf:"bytes,2,rep,name=remove_keys,json=removeKeys,proto3" json:"remove_keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTagsRequest) Reset() {
+	*x = UpdateTagsRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTagsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTagsRequest) ProtoMessage() {}
+
+func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTagsRequest.ProtoReflect.Descriptor instead.
+func (*UpdateTagsRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *UpdateTagsRequest) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *UpdateTagsRequest) GetRemoveKeys() []string {
+	if x != nil {
+		return x.RemoveKeys
+	}
+	return nil
+}
+
+// Response message for NodeService.UpdateTags.
+type UpdateTagsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All tags of the node after the update.
+	Tags          map[string]string `protobuf:"bytes,1,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTagsResponse) Reset() {
+	*x = UpdateTagsResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTagsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTagsResponse) ProtoMessage() {}
+
+func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTagsResponse.ProtoReflect.Descriptor instead.
+func (*UpdateTagsResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *UpdateTagsResponse) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
 // Request message for NodeService.SearchFiles.
 type SearchFilesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2950,7 +3989,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +4001,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +4014,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -3016,7 +4055,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3028,7 +4067,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3041,7 +4080,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -3115,7 +4154,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +4166,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +4179,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -3169,7 +4208,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3181,7 +4220,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3194,7 +4233,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -3246,7 +4285,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +4297,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +4310,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -3299,7 +4338,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +4350,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +4363,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -3343,7 +4382,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +4394,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +4407,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -3385,7 +4424,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +4436,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +4449,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -3440,7 +4479,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +4491,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +4504,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -3491,7 +4530,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3503,7 +4542,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3516,7 +4555,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -3528,7 +4567,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3540,7 +4579,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3553,7 +4592,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 // An entry in a node's routing table.
@@ -3572,7 +4611,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3584,7 +4623,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3597,7 +4636,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Route) GetDestination() string {
@@ -3639,7 +4678,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3651,7 +4690,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3664,7 +4703,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -3739,7 +4778,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3751,7 +4790,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3764,7 +4803,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -3794,7 +4833,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3806,7 +4845,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3819,7 +4858,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *NodeFile) GetName() string {
@@ -3871,7 +4910,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +4922,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +4935,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -3926,7 +4965,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3938,7 +4977,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3951,7 +4990,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -3984,7 +5023,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3996,7 +5035,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4009,7 +5048,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -4050,7 +5089,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +5101,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +5114,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -4148,7 +5187,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4160,7 +5199,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4173,7 +5212,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -4202,7 +5241,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4214,7 +5253,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4227,7 +5266,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -4280,7 +5319,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4292,7 +5331,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4305,7 +5344,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -4340,7 +5379,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +5391,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +5404,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -4386,7 +5425,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4398,7 +5437,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4411,7 +5450,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -4432,7 +5471,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4444,7 +5483,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4457,7 +5496,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -4476,7 +5515,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4488,7 +5527,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4501,7 +5540,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -4518,7 +5557,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4530,7 +5569,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4543,7 +5582,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -4569,7 +5608,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4581,7 +5620,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4594,7 +5633,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -4606,7 +5645,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4618,7 +5657,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4631,7 +5670,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -4645,7 +5684,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4657,7 +5696,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +5709,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4694,7 +5733,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +5745,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +5758,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -4747,7 +5786,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4759,7 +5798,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4772,7 +5811,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -4793,7 +5832,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4805,7 +5844,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4818,7 +5857,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -4845,7 +5884,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4857,7 +5896,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4870,7 +5909,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -4989,7 +6028,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5001,7 +6040,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5014,7 +6053,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -5187,7 +6226,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5199,7 +6238,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5212,7 +6251,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 // Response message for NodeService.Shutdown.
@@ -5224,7 +6263,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5236,7 +6275,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5249,7 +6288,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -5308,7 +6347,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\"\x10\n" +
 	"\x0eGetNodeRequest\"8\n" +
 	"\x0fGetNodeResponse\x12%\n" +
-	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xd5\x04\n" +
+	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xb3\x05\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -5327,7 +6366,23 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12.\n" +
 	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\x12\x18\n" +
 	"\acluster\x18\x14 \x01(\tR\acluster\x125\n" +
-	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\"\x8d\x02\n" +
+	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\x12>\n" +
+	"\n" +
+	"membership\x18\x16 \x01(\v2\x1e.peerster.v1.MembershipSummaryR\n" +
+	"membership\x12\x1c\n" +
+	"\tencrypted\x18\x17 \x01(\bR\tencrypted\"\xac\x02\n" +
+	"\x11MembershipSummary\x12\x16\n" +
+	"\x06joined\x18\x01 \x01(\bR\x06joined\x12\x1f\n" +
+	"\valive_count\x18\x02 \x01(\rR\n" +
+	"aliveCount\x12!\n" +
+	"\ffailed_count\x18\x03 \x01(\rR\vfailedCount\x12\x1d\n" +
+	"\n" +
+	"left_count\x18\x04 \x01(\rR\tleftCount\x12%\n" +
+	"\x0eneighbor_count\x18\x05 \x01(\rR\rneighborCount\x12<\n" +
+	"\x04tags\x18\x06 \x03(\v2(.peerster.v1.MembershipSummary.TagsEntryR\x04tags\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8d\x02\n" +
 	"\x10ReplicationStall\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x19\n" +
 	"\x05epoch\x18\x02 \x01(\tH\x00R\x05epoch\x88\x01\x01\x12\x12\n" +
@@ -5439,7 +6494,69 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0flast_heard_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rlastHeardTime\x122\n" +
 	"\adialect\x18\x04 \x01(\x0e2\x18.peerster.v1.PeerDialectR\adialect\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12A\n" +
-	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\"e\n" +
+	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\"\x92\x03\n" +
+	"\x06Member\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x18\n" +
+	"\aaddress\x18\x03 \x01(\tR\aaddress\x12.\n" +
+	"\x05state\x18\x04 \x01(\x0e2\x18.peerster.v1.MemberStateR\x05state\x127\n" +
+	"\x06reason\x18\x05 \x01(\x0e2\x1f.peerster.v1.MemberChangeReasonR\x06reason\x12;\n" +
+	"\vchange_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"changeTime\x121\n" +
+	"\x04tags\x18\a \x03(\v2\x1d.peerster.v1.Member.TagsEntryR\x04tags\x12\x1c\n" +
+	"\tneighbors\x18\b \x03(\tR\tneighbors\x12\x14\n" +
+	"\x05local\x18\t \x01(\bR\x05local\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb2\x01\n" +
+	"\fMemberFilter\x120\n" +
+	"\x06states\x18\x01 \x03(\x0e2\x18.peerster.v1.MemberStateR\x06states\x127\n" +
+	"\x04tags\x18\x02 \x03(\v2#.peerster.v1.MemberFilter.TagsEntryR\x04tags\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x01\n" +
+	"\x12ListMembersRequest\x12\x1b\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x121\n" +
+	"\x06filter\x18\x03 \x01(\v2\x19.peerster.v1.MemberFilterR\x06filter\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\tR\brevision\x12<\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\x88\x01\n" +
+	"\x13ListMembersResponse\x12-\n" +
+	"\amembers\x18\x01 \x03(\v2\x13.peerster.v1.MemberR\amembers\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\tR\brevision\"\x15\n" +
+	"\x13WatchMembersRequest\"\xce\x01\n" +
+	"\x14WatchMembersResponse\x129\n" +
+	"\bsnapshot\x18\x01 \x01(\v2\x1b.peerster.v1.MemberSnapshotH\x00R\bsnapshot\x123\n" +
+	"\x06change\x18\x02 \x01(\v2\x19.peerster.v1.MemberChangeH\x00R\x06change\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\tR\brevision\x12!\n" +
+	"\fvirtual_time\x18\x04 \x01(\bR\vvirtualTimeB\a\n" +
+	"\x05event\"o\n" +
+	"\x0eMemberSnapshot\x12-\n" +
+	"\amembers\x18\x01 \x03(\v2\x13.peerster.v1.MemberR\amembers\x12.\n" +
+	"\x13missed_change_count\x18\x02 \x01(\rR\x11missedChangeCount\"\xa4\x01\n" +
+	"\fMemberChange\x12+\n" +
+	"\x06member\x18\x01 \x01(\v2\x13.peerster.v1.MemberR\x06member\x127\n" +
+	"\x06reason\x18\x02 \x01(\x0e2\x1f.peerster.v1.MemberChangeReasonR\x06reason\x12.\n" +
+	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"`\n" +
+	"\vJoinRequest\x12\x1c\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\x123\n" +
+	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\";\n" +
+	"\fJoinResponse\x12+\n" +
+	"\x11reached_addresses\x18\x01 \x03(\tR\x10reachedAddresses\"\xab\x01\n" +
+	"\x11UpdateTagsRequest\x12<\n" +
+	"\x04tags\x18\x01 \x03(\v2(.peerster.v1.UpdateTagsRequest.TagsEntryR\x04tags\x12\x1f\n" +
+	"\vremove_keys\x18\x02 \x03(\tR\n" +
+	"removeKeys\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x01\n" +
+	"\x12UpdateTagsResponse\x12=\n" +
+	"\x04tags\x18\x01 \x03(\v2).peerster.v1.UpdateTagsResponse.TagsEntryR\x04tags\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"e\n" +
 	"\x12SearchFilesRequest\x12\x1a\n" +
 	"\bkeywords\x18\x01 \x03(\tR\bkeywords\x12\x16\n" +
 	"\x06budget\x18\x02 \x01(\x04R\x06budget\x12\x1b\n" +
@@ -5604,7 +6721,22 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1dPEER_REACHABILITY_UNSPECIFIED\x10\x00\x12\x1f\n" +
 	"\x1bPEER_REACHABILITY_REACHABLE\x10\x01\x12!\n" +
 	"\x1dPEER_REACHABILITY_UNREACHABLE\x10\x02\x12\x1d\n" +
-	"\x19PEER_REACHABILITY_UNKNOWN\x10\x03*\x92\x01\n" +
+	"\x19PEER_REACHABILITY_UNKNOWN\x10\x03*s\n" +
+	"\vMemberState\x12\x1c\n" +
+	"\x18MEMBER_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12MEMBER_STATE_ALIVE\x10\x01\x12\x17\n" +
+	"\x13MEMBER_STATE_FAILED\x10\x02\x12\x15\n" +
+	"\x11MEMBER_STATE_LEFT\x10\x03*\xd6\x02\n" +
+	"\x12MemberChangeReason\x12$\n" +
+	" MEMBER_CHANGE_REASON_UNSPECIFIED\x10\x00\x12\x1f\n" +
+	"\x1bMEMBER_CHANGE_REASON_JOINED\x10\x01\x12\"\n" +
+	"\x1eMEMBER_CHANGE_REASON_RECOVERED\x10\x02\x12\"\n" +
+	"\x1eMEMBER_CHANGE_REASON_RESTARTED\x10\x03\x12 \n" +
+	"\x1cMEMBER_CHANGE_REASON_UPDATED\x10\x04\x12$\n" +
+	" MEMBER_CHANGE_REASON_UNREACHABLE\x10\x05\x12\x1d\n" +
+	"\x19MEMBER_CHANGE_REASON_LEFT\x10\x06\x12&\n" +
+	"\"MEMBER_CHANGE_REASON_NAME_CONFLICT\x10\a\x12\"\n" +
+	"\x1eMEMBER_CHANGE_REASON_FORGOTTEN\x10\b*\x92\x01\n" +
 	"\x0fSearchEndReason\x12!\n" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
@@ -5638,7 +6770,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
 	"\x0eEVENT_KIND_GAP\x10\x18\x12\x15\n" +
 	"\x11EVENT_KIND_MEMBER\x10\x19\x12\x1b\n" +
-	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\x99\x0e\n" +
+	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\xce\x10\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
@@ -5648,7 +6780,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\aAddPeer\x12\x1b.peerster.v1.AddPeerRequest\x1a\x1c.peerster.v1.AddPeerResponse\x12M\n" +
 	"\n" +
 	"RemovePeer\x12\x1e.peerster.v1.RemovePeerRequest\x1a\x1f.peerster.v1.RemovePeerResponse\x12J\n" +
-	"\tListPeers\x12\x1d.peerster.v1.ListPeersRequest\x1a\x1e.peerster.v1.ListPeersResponse\x12R\n" +
+	"\tListPeers\x12\x1d.peerster.v1.ListPeersRequest\x1a\x1e.peerster.v1.ListPeersResponse\x12P\n" +
+	"\vListMembers\x12\x1f.peerster.v1.ListMembersRequest\x1a .peerster.v1.ListMembersResponse\x12U\n" +
+	"\fWatchMembers\x12 .peerster.v1.WatchMembersRequest\x1a!.peerster.v1.WatchMembersResponse0\x01\x12;\n" +
+	"\x04Join\x12\x18.peerster.v1.JoinRequest\x1a\x19.peerster.v1.JoinResponse\x12M\n" +
+	"\n" +
+	"UpdateTags\x12\x1e.peerster.v1.UpdateTagsRequest\x1a\x1f.peerster.v1.UpdateTagsResponse\x12R\n" +
 	"\vSearchFiles\x12\x1f.peerster.v1.SearchFilesRequest\x1a .peerster.v1.SearchFilesResponse0\x01\x12S\n" +
 	"\fCancelSearch\x12 .peerster.v1.CancelSearchRequest\x1a!.peerster.v1.CancelSearchResponse\x12M\n" +
 	"\n" +
@@ -5679,194 +6816,242 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 	return file_peerster_v1_node_proto_rawDescData
 }
 
-var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
 	(SyncMode)(0),                     // 2: peerster.v1.SyncMode
 	(PeerDialect)(0),                  // 3: peerster.v1.PeerDialect
 	(PeerReachability)(0),             // 4: peerster.v1.PeerReachability
-	(SearchEndReason)(0),              // 5: peerster.v1.SearchEndReason
-	(EventKind)(0),                    // 6: peerster.v1.EventKind
-	(*Gap)(nil),                       // 7: peerster.v1.Gap
-	(*NodeMessage)(nil),               // 8: peerster.v1.NodeMessage
-	(*VersionVectorEntry)(nil),        // 9: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),               // 10: peerster.v1.PacketCount
-	(*DropCount)(nil),                 // 11: peerster.v1.DropCount
-	(*Counters)(nil),                  // 12: peerster.v1.Counters
-	(*Setting)(nil),                   // 13: peerster.v1.Setting
-	(*GetNodeRequest)(nil),            // 14: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),           // 15: peerster.v1.GetNodeResponse
-	(*Node)(nil),                      // 16: peerster.v1.Node
-	(*ReplicationStall)(nil),          // 17: peerster.v1.ReplicationStall
-	(*Signing)(nil),                   // 18: peerster.v1.Signing
-	(*NodeStorage)(nil),               // 19: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),        // 20: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),       // 21: peerster.v1.SendMessageResponse
-	(*BatchSendMessagesRequest)(nil),  // 22: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil), // 23: peerster.v1.BatchSendMessagesResponse
-	(*MessageFilter)(nil),             // 24: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),       // 25: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 26: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),        // 27: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),       // 28: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),                // 29: peerster.v1.Subscribed
-	(*MessageBatch)(nil),              // 30: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),             // 31: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 32: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 33: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 34: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 35: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 36: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 37: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 38: peerster.v1.Peer
-	(*SearchFilesRequest)(nil),        // 39: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 40: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 41: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 42: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 43: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 44: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 45: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 46: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 47: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 48: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 49: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 50: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 51: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 52: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 53: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 54: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 55: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 56: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 57: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 58: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 59: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 60: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 61: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 62: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 63: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 64: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),         // 65: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),        // 66: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),   // 67: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 68: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 69: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 70: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 71: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 72: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 73: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 74: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 75: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),     // 76: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 77: google.protobuf.Duration
+	(MemberState)(0),                  // 5: peerster.v1.MemberState
+	(MemberChangeReason)(0),           // 6: peerster.v1.MemberChangeReason
+	(SearchEndReason)(0),              // 7: peerster.v1.SearchEndReason
+	(EventKind)(0),                    // 8: peerster.v1.EventKind
+	(*Gap)(nil),                       // 9: peerster.v1.Gap
+	(*NodeMessage)(nil),               // 10: peerster.v1.NodeMessage
+	(*VersionVectorEntry)(nil),        // 11: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),               // 12: peerster.v1.PacketCount
+	(*DropCount)(nil),                 // 13: peerster.v1.DropCount
+	(*Counters)(nil),                  // 14: peerster.v1.Counters
+	(*Setting)(nil),                   // 15: peerster.v1.Setting
+	(*GetNodeRequest)(nil),            // 16: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),           // 17: peerster.v1.GetNodeResponse
+	(*Node)(nil),                      // 18: peerster.v1.Node
+	(*MembershipSummary)(nil),         // 19: peerster.v1.MembershipSummary
+	(*ReplicationStall)(nil),          // 20: peerster.v1.ReplicationStall
+	(*Signing)(nil),                   // 21: peerster.v1.Signing
+	(*NodeStorage)(nil),               // 22: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),        // 23: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),       // 24: peerster.v1.SendMessageResponse
+	(*BatchSendMessagesRequest)(nil),  // 25: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil), // 26: peerster.v1.BatchSendMessagesResponse
+	(*MessageFilter)(nil),             // 27: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),       // 28: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 29: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),        // 30: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),       // 31: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),                // 32: peerster.v1.Subscribed
+	(*MessageBatch)(nil),              // 33: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),             // 34: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 35: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 36: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 37: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 38: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 39: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 40: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 41: peerster.v1.Peer
+	(*Member)(nil),                    // 42: peerster.v1.Member
+	(*MemberFilter)(nil),              // 43: peerster.v1.MemberFilter
+	(*ListMembersRequest)(nil),        // 44: peerster.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),       // 45: peerster.v1.ListMembersResponse
+	(*WatchMembersRequest)(nil),       // 46: peerster.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),      // 47: peerster.v1.WatchMembersResponse
+	(*MemberSnapshot)(nil),            // 48: peerster.v1.MemberSnapshot
+	(*MemberChange)(nil),              // 49: peerster.v1.MemberChange
+	(*JoinRequest)(nil),               // 50: peerster.v1.JoinRequest
+	(*JoinResponse)(nil),              // 51: peerster.v1.JoinResponse
+	(*UpdateTagsRequest)(nil),         // 52: peerster.v1.UpdateTagsRequest
+	(*UpdateTagsResponse)(nil),        // 53: peerster.v1.UpdateTagsResponse
+	(*SearchFilesRequest)(nil),        // 54: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 55: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 56: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 57: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 58: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 59: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 60: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 61: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 62: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 63: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 64: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 65: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 66: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 67: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 68: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 69: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 70: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 71: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 72: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 73: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 74: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 75: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 76: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 77: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 78: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 79: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),         // 80: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),        // 81: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),   // 82: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 83: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 84: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 85: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 86: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 87: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 88: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 89: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 90: peerster.v1.ShutdownResponse
+	nil,                               // 91: peerster.v1.MembershipSummary.TagsEntry
+	nil,                               // 92: peerster.v1.Member.TagsEntry
+	nil,                               // 93: peerster.v1.MemberFilter.TagsEntry
+	nil,                               // 94: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                               // 95: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*timestamppb.Timestamp)(nil),     // 96: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 97: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
-	1,  // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
-	0,  // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
-	7,  // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	76, // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
-	10, // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
-	11, // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
-	16, // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
-	13, // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	76, // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
-	12, // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	19, // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	18, // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
-	17, // 12: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
-	77, // 13: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
-	2,  // 14: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	77, // 15: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	77, // 16: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 17: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	24, // 18: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	77, // 19: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	8,  // 20: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	24, // 21: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	77, // 22: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	29, // 23: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	30, // 24: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	31, // 25: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	8,  // 26: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	38, // 27: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	38, // 28: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	76, // 29: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,  // 30: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,  // 31: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	41, // 32: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	42, // 33: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	43, // 34: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	5,  // 35: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	50, // 36: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	53, // 37: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	53, // 38: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	58, // 39: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	59, // 40: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	53, // 41: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	60, // 42: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	9,  // 43: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	9,  // 44: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	77, // 45: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	9,  // 46: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	6,  // 47: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	29, // 48: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	73, // 49: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	6,  // 50: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	76, // 51: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	7,  // 52: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	9,  // 53: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	42, // 54: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	5,  // 55: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	14, // 56: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	20, // 57: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	22, // 58: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	25, // 59: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	27, // 60: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	32, // 61: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	34, // 62: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	36, // 63: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	39, // 64: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	44, // 65: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	46, // 66: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	48, // 67: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	51, // 68: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	54, // 69: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	56, // 70: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	61, // 71: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	63, // 72: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	65, // 73: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	67, // 74: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	69, // 75: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	71, // 76: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	74, // 77: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	15, // 78: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	21, // 79: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	23, // 80: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	26, // 81: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	28, // 82: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	33, // 83: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	35, // 84: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	37, // 85: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	40, // 86: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	45, // 87: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	47, // 88: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	49, // 89: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	52, // 90: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	55, // 91: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	57, // 92: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	62, // 93: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	64, // 94: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	66, // 95: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	68, // 96: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	70, // 97: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	72, // 98: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	75, // 99: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	78, // [78:100] is the sub-list for method output_type
-	56, // [56:78] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
+	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
+	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
+	96,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
+	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
+	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
+	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
+	96,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
+	22,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	21,  // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
+	20,  // 12: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
+	19,  // 13: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
+	91,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	97,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	97,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	97,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	27,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	97,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	27,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	97,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	32,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	33,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	34,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	10,  // 28: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	41,  // 29: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	41,  // 30: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	96,  // 31: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 32: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 33: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	5,   // 34: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	6,   // 35: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	96,  // 36: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	92,  // 37: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	5,   // 38: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	93,  // 39: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	43,  // 40: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	97,  // 41: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	42,  // 42: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	48,  // 43: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	49,  // 44: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	42,  // 45: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	42,  // 46: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 47: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	96,  // 48: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	97,  // 49: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	94,  // 50: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	95,  // 51: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	56,  // 52: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	57,  // 53: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	58,  // 54: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	7,   // 55: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	65,  // 56: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	68,  // 57: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	68,  // 58: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	73,  // 59: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	74,  // 60: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	68,  // 61: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	75,  // 62: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 63: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 64: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	97,  // 65: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 66: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 67: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	32,  // 68: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	88,  // 69: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	8,   // 70: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	96,  // 71: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 72: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 73: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	57,  // 74: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 75: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 76: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	23,  // 77: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	25,  // 78: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	28,  // 79: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	30,  // 80: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	35,  // 81: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	37,  // 82: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	39,  // 83: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	44,  // 84: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	46,  // 85: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	50,  // 86: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	52,  // 87: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	54,  // 88: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	59,  // 89: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	61,  // 90: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	63,  // 91: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	66,  // 92: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	69,  // 93: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	71,  // 94: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	76,  // 95: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	78,  // 96: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	80,  // 97: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	82,  // 98: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	84,  // 99: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	86,  // 100: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	89,  // 101: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 102: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	24,  // 103: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	26,  // 104: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	29,  // 105: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	31,  // 106: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	36,  // 107: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	38,  // 108: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	40,  // 109: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	45,  // 110: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	47,  // 111: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	51,  // 112: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	53,  // 113: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	55,  // 114: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	60,  // 115: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	62,  // 116: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	64,  // 117: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	67,  // 118: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	70,  // 119: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	72,  // 120: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	77,  // 121: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	79,  // 122: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	81,  // 123: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	83,  // 124: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	85,  // 125: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	87,  // 126: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	90,  // 127: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	102, // [102:128] is the sub-list for method output_type
+	76,  // [76:102] is the sub-list for method input_type
+	76,  // [76:76] is the sub-list for extension type_name
+	76,  // [76:76] is the sub-list for extension extendee
+	0,   // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -5877,43 +7062,47 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[10].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[13].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[11].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[15].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[17].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[33].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[38].OneofWrappers = []any{
+		(*WatchMembersResponse_Snapshot)(nil),
+		(*WatchMembersResponse_Change)(nil),
+	}
+	file_peerster_v1_node_proto_msgTypes[46].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[44].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[57].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[50].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[63].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[65].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[78].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[66].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[79].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   69,
+			NumEnums:      9,
+			NumMessages:   87,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

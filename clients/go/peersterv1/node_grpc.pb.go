@@ -59,6 +59,10 @@ const (
 	NodeService_AddPeer_FullMethodName           = "/peerster.v1.NodeService/AddPeer"
 	NodeService_RemovePeer_FullMethodName        = "/peerster.v1.NodeService/RemovePeer"
 	NodeService_ListPeers_FullMethodName         = "/peerster.v1.NodeService/ListPeers"
+	NodeService_ListMembers_FullMethodName       = "/peerster.v1.NodeService/ListMembers"
+	NodeService_WatchMembers_FullMethodName      = "/peerster.v1.NodeService/WatchMembers"
+	NodeService_Join_FullMethodName              = "/peerster.v1.NodeService/Join"
+	NodeService_UpdateTags_FullMethodName        = "/peerster.v1.NodeService/UpdateTags"
 	NodeService_SearchFiles_FullMethodName       = "/peerster.v1.NodeService/SearchFiles"
 	NodeService_CancelSearch_FullMethodName      = "/peerster.v1.NodeService/CancelSearch"
 	NodeService_ListRoutes_FullMethodName        = "/peerster.v1.NodeService/ListRoutes"
@@ -192,6 +196,54 @@ type NodeServiceClient interface {
 	RemovePeer(ctx context.Context, in *RemovePeerRequest, opts ...grpc.CallOption) (*RemovePeerResponse, error)
 	// Lists the node's configured peers, followed by its discovered peers.
 	ListPeers(ctx context.Context, in *ListPeersRequest, opts ...grpc.CallOption) (*ListPeersResponse, error)
+	// Lists the members of the node's cluster, including the node itself, ordered by name.
+	//
+	// The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+	// remain in the list until the `memberExpiry` setting has passed.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+	//     `revision` is set.
+	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
+	// Streams a snapshot of the cluster's members, followed by every change.
+	//
+	// The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+	// The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+	// sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+	// new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+	//
+	// Errors:
+	//
+	// - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	// - UNAVAILABLE (CLOSED): The node shut down.
+	WatchMembers(ctx context.Context, in *WatchMembersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchMembersResponse], error)
+	// Joins the node to the members at the given addresses, which merges their views of the cluster.
+	//
+	// The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+	// addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+	//   - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+	//   - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+	//     respond. The node keeps trying the addresses in the background.
+	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
+	// Sets and removes tags of this node. Tags that the request does not mention keep their values.
+	//
+	// The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+	// not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+	//     tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+	UpdateTags(ctx context.Context, in *UpdateTagsRequest, opts ...grpc.CallOption) (*UpdateTagsResponse, error)
 	// Searches other nodes for files whose names match the given keywords.
 	//
 	// The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -409,9 +461,58 @@ func (c *nodeServiceClient) ListPeers(ctx context.Context, in *ListPeersRequest,
 	return out, nil
 }
 
+func (c *nodeServiceClient) ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListMembersResponse)
+	err := c.cc.Invoke(ctx, NodeService_ListMembers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) WatchMembers(ctx context.Context, in *WatchMembersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchMembersResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[1], NodeService_WatchMembers_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[WatchMembersRequest, WatchMembersResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NodeService_WatchMembersClient = grpc.ServerStreamingClient[WatchMembersResponse]
+
+func (c *nodeServiceClient) Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(JoinResponse)
+	err := c.cc.Invoke(ctx, NodeService_Join_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) UpdateTags(ctx context.Context, in *UpdateTagsRequest, opts ...grpc.CallOption) (*UpdateTagsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateTagsResponse)
+	err := c.cc.Invoke(ctx, NodeService_UpdateTags_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *nodeServiceClient) SearchFiles(ctx context.Context, in *SearchFilesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SearchFilesResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[1], NodeService_SearchFiles_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[2], NodeService_SearchFiles_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -460,7 +561,7 @@ func (c *nodeServiceClient) AnnounceRoute(ctx context.Context, in *AnnounceRoute
 
 func (c *nodeServiceClient) ShareFile(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ShareFileRequest, ShareFileResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[2], NodeService_ShareFile_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[3], NodeService_ShareFile_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -483,7 +584,7 @@ func (c *nodeServiceClient) ListFiles(ctx context.Context, in *ListFilesRequest,
 
 func (c *nodeServiceClient) DownloadFile(ctx context.Context, in *DownloadFileRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DownloadFileResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[3], NodeService_DownloadFile_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[4], NodeService_DownloadFile_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -502,7 +603,7 @@ type NodeService_DownloadFileClient = grpc.ServerStreamingClient[DownloadFileRes
 
 func (c *nodeServiceClient) ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadFileResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[4], NodeService_ReadFile_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[5], NodeService_ReadFile_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -561,7 +662,7 @@ func (c *nodeServiceClient) AwaitRumors(ctx context.Context, in *AwaitRumorsRequ
 
 func (c *nodeServiceClient) WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[5], NodeService_WatchEvents_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &NodeService_ServiceDesc.Streams[6], NodeService_WatchEvents_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -705,6 +806,54 @@ type NodeServiceServer interface {
 	RemovePeer(context.Context, *RemovePeerRequest) (*RemovePeerResponse, error)
 	// Lists the node's configured peers, followed by its discovered peers.
 	ListPeers(context.Context, *ListPeersRequest) (*ListPeersResponse, error)
+	// Lists the members of the node's cluster, including the node itself, ordered by name.
+	//
+	// The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+	// remain in the list until the `memberExpiry` setting has passed.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+	//     `revision` is set.
+	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
+	// Streams a snapshot of the cluster's members, followed by every change.
+	//
+	// The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+	// The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+	// sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+	// new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+	//
+	// Errors:
+	//
+	// - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	// - UNAVAILABLE (CLOSED): The node shut down.
+	WatchMembers(*WatchMembersRequest, grpc.ServerStreamingServer[WatchMembersResponse]) error
+	// Joins the node to the members at the given addresses, which merges their views of the cluster.
+	//
+	// The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+	// addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+	//   - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+	//   - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+	//   - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+	//     respond. The node keeps trying the addresses in the background.
+	Join(context.Context, *JoinRequest) (*JoinResponse, error)
+	// Sets and removes tags of this node. Tags that the request does not mention keep their values.
+	//
+	// The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+	// not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+	//     tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+	UpdateTags(context.Context, *UpdateTagsRequest) (*UpdateTagsResponse, error)
 	// Searches other nodes for files whose names match the given keywords.
 	//
 	// The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -856,6 +1005,18 @@ func (UnimplementedNodeServiceServer) RemovePeer(context.Context, *RemovePeerReq
 }
 func (UnimplementedNodeServiceServer) ListPeers(context.Context, *ListPeersRequest) (*ListPeersResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListPeers not implemented")
+}
+func (UnimplementedNodeServiceServer) ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListMembers not implemented")
+}
+func (UnimplementedNodeServiceServer) WatchMembers(*WatchMembersRequest, grpc.ServerStreamingServer[WatchMembersResponse]) error {
+	return status.Errorf(codes.Unimplemented, "method WatchMembers not implemented")
+}
+func (UnimplementedNodeServiceServer) Join(context.Context, *JoinRequest) (*JoinResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Join not implemented")
+}
+func (UnimplementedNodeServiceServer) UpdateTags(context.Context, *UpdateTagsRequest) (*UpdateTagsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method UpdateTags not implemented")
 }
 func (UnimplementedNodeServiceServer) SearchFiles(*SearchFilesRequest, grpc.ServerStreamingServer[SearchFilesResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method SearchFiles not implemented")
@@ -1053,6 +1214,71 @@ func _NodeService_ListPeers_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(NodeServiceServer).ListPeers(ctx, req.(*ListPeersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_ListMembers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListMembersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).ListMembers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_ListMembers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).ListMembers(ctx, req.(*ListMembersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_WatchMembers_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(WatchMembersRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(NodeServiceServer).WatchMembers(m, &grpc.GenericServerStream[WatchMembersRequest, WatchMembersResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type NodeService_WatchMembersServer = grpc.ServerStreamingServer[WatchMembersResponse]
+
+func _NodeService_Join_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(JoinRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).Join(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_Join_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).Join(ctx, req.(*JoinRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_UpdateTags_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateTagsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).UpdateTags(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_UpdateTags_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).UpdateTags(ctx, req.(*UpdateTagsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1306,6 +1532,18 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _NodeService_ListPeers_Handler,
 		},
 		{
+			MethodName: "ListMembers",
+			Handler:    _NodeService_ListMembers_Handler,
+		},
+		{
+			MethodName: "Join",
+			Handler:    _NodeService_Join_Handler,
+		},
+		{
+			MethodName: "UpdateTags",
+			Handler:    _NodeService_UpdateTags_Handler,
+		},
+		{
 			MethodName: "CancelSearch",
 			Handler:    _NodeService_CancelSearch_Handler,
 		},
@@ -1346,6 +1584,11 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "WatchRumors",
 			Handler:       _NodeService_WatchRumors_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "WatchMembers",
+			Handler:       _NodeService_WatchMembers_Handler,
 			ServerStreams: true,
 		},
 		{

@@ -13,7 +13,7 @@ import grpc
 import pytest
 
 from peerster import EventKind, Node, PeersterError
-from peerster._resume import ResumeState
+from peerster._resume import Backoff
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
 from peerster.v1 import node_pb2_grpc
@@ -214,5 +214,5 @@ def test_watch_retries_a_subscription_that_gets_no_response(monkeypatch: pytest.
 
 
 def test_reconnect_backoff_is_capped_at_one_second() -> None:
-    resume = ResumeState()
-    assert [resume.next_backoff() for _ in range(20)][-1] == 1
+    backoff = Backoff()
+    assert [backoff.next_delay() for _ in range(20)][-1] == 1

@@ -25,6 +25,7 @@ export type { Credentials } from './credentials.js';
 export { PeersterError } from './errors.js';
 export * as faults from './faults.js';
 export type { Download, Search } from './files.js';
+export type { MemberUpdate, MemberWatchOptions } from './member-watch.js';
 export { Network } from './network.js';
 export type { EngineName, NetworkOptions } from './network-options.js';
 export { Node, type NodeOrAddress, type SendBatchOptions, type SendOptions } from './node.js';

@@ -4,6 +4,8 @@
 import type {
   BatchSendMessagesResponse,
   EventKind,
+  Member,
+  MemberFilter,
   MessageFilter,
   NodeFile,
   Node as NodeInfo,
@@ -21,6 +23,7 @@ import { Download, type FileContent, Search, shareContent, sharePath } from './f
 import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
 import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
+import { type MemberUpdate, type MemberWatchOptions, watchMemberUpdates } from './member-watch.js';
 import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
 import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
 import { Subscription, type WatchOptions, watch } from './watch.js';
@@ -55,6 +58,8 @@ interface NodeConnection extends Omit<Connection, 'close'> {
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_PAGE_SIZE = 1_000;
+/** The largest page of ListMembers. A single page is a consistent view of the cluster. */
+const MAX_MEMBER_PAGE_SIZE = 10_000;
 
 /** Returns the request fields that make a send wait for replicas. */
 function toReplication(minReplicas: number, timeout: number) {
@@ -322,6 +327,82 @@ export class Node implements AsyncDisposable {
   /** Returns the node's peers, configured peers first. */
   peers(options: CallOptions = {}): Promise<readonly Peer[]> {
     return readAll((page) => this.rpc.listPeers(page, options), 'peers');
+  }
+
+  /**
+   * Returns the members of the node's cluster, including the node itself, ordered by name.
+   *
+   * @param filter - Restricts the members by state or by tags. Default: all members.
+   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership.
+   * @example
+   * ```ts
+   * const workers = await node.members({ states: [MemberState.MEMBER_STATE_ALIVE], tags: { role: 'worker' } });
+   * ```
+   */
+  members(filter?: Partial<MemberFilter>, options: CallOptions = {}): Promise<readonly Member[]> {
+    const request = { pageSize: MAX_MEMBER_PAGE_SIZE, filter };
+    return readAll((page) => this.rpc.listMembers({ ...request, ...page }, options), 'members');
+  }
+
+  /**
+   * Yields a snapshot of the cluster's members, and then each change with its reason. The watch reconnects
+   * automatically. After a reconnection, or if the reader falls too far behind, it yields a new snapshot that replaces
+   * all earlier updates.
+   *
+   * The watch starts when the iteration starts, and it is established once the first snapshot has arrived.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership, `TIMED_OUT` if no update arrives
+   *   within the timeout, or the connection error if the first attempt fails.
+   * @example
+   * ```ts
+   * for await (const update of node.watchMembers()) {
+   *   if (update.kind === 'snapshot') console.log(`${update.members.length} members`);
+   *   else console.log(update.member.name, MemberChangeReason[update.reason]);
+   * }
+   * ```
+   */
+  watchMembers(options: MemberWatchOptions = {}): AsyncGenerator<MemberUpdate, void> {
+    return withInspect(watchMemberUpdates(this.connection, options), () => this.formatWatch());
+  }
+
+  /**
+   * Joins the node to a cluster through any of its members, and waits until one of them has responded.
+   *
+   * @param seeds - One or more nodes, or their gossip addresses as `host:port`.
+   * @returns The addresses that have responded.
+   * @throws {PeersterError} `INVALID_STATE` if either side runs without membership, `INVALID_ADDRESS`, `NAME_IN_USE`,
+   *   or `TIMED_OUT` after `timeout` (default: 10,000 ms or three times the failure detection time, whichever is
+   *   longer). After a timeout, the node keeps trying in the background.
+   */
+  async join(
+    seeds: NodeOrAddress | readonly NodeOrAddress[],
+    { timeout, ...options }: WaitOptions = {},
+  ): Promise<readonly string[]> {
+    const addresses = await Promise.all([seeds].flat().map((seed) => Node.gossipAddressOf(seed, options)));
+    const request = { addresses, timeout: timeout === undefined ? undefined : toDuration(timeout) };
+    return (await this.rpc.join(request, options)).reachedAddresses;
+  }
+
+  /**
+   * Sets and removes tags of the node in one step. Other tags keep their values.
+   *
+   * @param tags - The tags to add or overwrite.
+   * @param options - `remove` lists the keys of the tags to remove.
+   * @returns All tags of the node after the update.
+   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership, or `INVALID_REQUEST` if a tag is
+   *   malformed or the tags would exceed 512 bytes.
+   * @example
+   * ```ts
+   * await node.updateTags({ role: 'worker' }, { remove: ['draining'] });
+   * ```
+   */
+  async updateTags(
+    tags: Readonly<Record<string, string>>,
+    { remove = [], ...options }: CallOptions & { remove?: readonly string[] } = {},
+  ): Promise<Record<string, string>> {
+    // A string is also iterable, and each of its characters would become a key.
+    if (!Array.isArray(remove)) throw new TypeError('remove must be an array of keys');
+    return (await this.rpc.updateTags({ tags, removeKeys: remove }, options)).tags;
   }
 
   /** Returns the routing table, which has the next hop for each known destination. */

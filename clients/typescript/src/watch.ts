@@ -56,21 +56,39 @@ interface InternalWatchOptions extends WatchOptions {
 
 /** Longest delay that `setTimeout` supports. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
+/** Virtual time for which an emulated network runs while a watch without a timeout waits. */
+export const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
 
-/** Implements `Node.watch`. Retries transient errors once the first subscription has succeeded. */
-export async function* watch(
-  connection: Connection,
-  options: InternalWatchOptions = {},
-): AsyncGenerator<NodeMessage, void> {
+/** Implements `Node.watch`. */
+export function watch(connection: Connection, options: InternalWatchOptions = {}): AsyncGenerator<NodeMessage, void> {
   const state = new WatchState(options);
+  return withReconnection(() => readStream(connection, state, options), state, options, timeoutError);
+}
+
+/** The part of a watch's state that determines how the watch reconnects. */
+export interface StreamState {
+  hasSubscribed: boolean;
+  /** Whether the node is in an emulated network. */
+  isVirtual: boolean;
+}
+
+/**
+ * Yields the items of one stream after another. Retries transient errors once the first subscription has succeeded, and
+ * throws the result of `createTimeoutError` if the node is unavailable for longer than `options.timeout`.
+ */
+export async function* withReconnection<Item>(
+  openNextStream: () => AsyncIterable<Item>,
+  state: StreamState,
+  options: Pick<WatchOptions, 'signal' | 'timeout' | 'onDisconnected'>,
+  createTimeoutError: (timeout: number) => PeersterError,
+): AsyncGenerator<Item, void> {
   let disconnectedAt = 0;
   for (let backoff = MIN_BACKOFF_MS; ; backoff = Math.min(2 * backoff, MAX_BACKOFF_MS)) {
     try {
-      for await (const message of readStream(connection, state, options)) {
+      for await (const item of openNextStream()) {
         backoff = MIN_BACKOFF_MS;
         disconnectedAt = 0;
-        yield withMessageInspect(message);
+        yield item;
       }
     } catch (error) {
       if (options.signal?.aborted) return;
@@ -78,7 +96,7 @@ export async function* watch(
       if (!state.hasSubscribed || transientError === undefined) throw error;
       disconnectedAt ||= Date.now();
       if (options.timeout !== undefined && Date.now() - disconnectedAt > options.timeout)
-        throw timeoutError(options.timeout);
+        throw createTimeoutError(options.timeout);
       options.onDisconnected?.(transientError);
     }
     await sleep(backoff, options.signal);
@@ -86,12 +104,46 @@ export async function* watch(
   }
 }
 
+/** Cancels the calls of one stream with an error if the server does not respond in time. */
+export class StreamDeadline {
+  /** Options for the stream and its auxiliary calls. */
+  readonly callOptions: CallOptions;
+  private readonly controller = new AbortController();
+  private timer: ReturnType<typeof setTimeout> | undefined;
+
+  /** Starts the timer for the stream's first response, which fails with UNAVAILABLE. */
+  constructor(
+    { hasSubscribed, isVirtual }: StreamState,
+    private readonly options: Pick<WatchOptions, 'signal' | 'timeout'>,
+  ) {
+    const { signal, timeout = RESUBSCRIBE_TIMEOUT_MS } = options;
+    const own = this.controller.signal;
+    this.callOptions = { signal: signal === undefined ? own : AbortSignal.any([signal, own]) };
+    const resubscribeMs = isVirtual ? RESUBSCRIBE_TIMEOUT_MS : Math.min(timeout, RESUBSCRIBE_TIMEOUT_MS);
+    const ms = hasSubscribed ? resubscribeMs : RESPONSE_TIMEOUT_MS;
+    this.failAfter(ms, new PeersterError(Status.UNAVAILABLE, '', `the server did not respond within ${ms} ms`));
+  }
+
+  failAfter(ms: number, error: PeersterError): void {
+    this.timer = setTimeout(() => this.controller.abort(error), Math.min(ms, MAX_TIMER_MS));
+  }
+
+  clear(): void {
+    clearTimeout(this.timer);
+  }
+
+  /** Returns the deadline's error if the deadline caused `error`, and otherwise `error` itself. */
+  explain(error: unknown): unknown {
+    const { signal } = this.controller;
+    return signal.aborted && !this.options.signal?.aborted ? signal.reason : error;
+  }
+}
+
 /** The state of a watch that survives reconnections. */
-class WatchState {
+class WatchState implements StreamState {
   /** Position at which the next stream starts. */
   start: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>;
   hasSubscribed = false;
-  /** Whether the node is in an emulated network. */
   isVirtual = false;
   readonly deduplicator = new Deduplicator();
 
@@ -120,7 +172,7 @@ async function* readStream(
       state.hasSubscribed = true;
       state.isVirtual = response.event.value.virtualTime;
     }
-    yield* state.read(response);
+    yield* state.read(response).map(withMessageInspect);
     await options.readStarted;
   }
 }
@@ -134,39 +186,26 @@ async function* openStream(
   state: WatchState,
   options: WatchOptions,
 ): AsyncGenerator<WatchRumorsResponse> {
-  const { filter, signal, timeout, advanceTime } = options;
-  const deadline = new AbortController();
-  const callOptions = { signal: signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]) };
-  const failAfter = (ms: number, error: PeersterError) =>
-    setTimeout(() => deadline.abort(error), Math.min(ms, MAX_TIMER_MS));
-  let timer = failAfter(...subscribeTimeout(state, timeout));
+  const { filter, timeout, advanceTime } = options;
+  const deadline = new StreamDeadline(state, options);
+  const { callOptions } = deadline;
   try {
     for await (const response of connection.node.watchRumors({ ...state.start, filter }, callOptions)) {
       if (response.event?.$case === 'subscribed')
         await prepareDeduplicator(connection, state, response.event.value.logReset, callOptions);
-      clearTimeout(timer);
+      deadline.clear();
       yield response;
       // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
       if (!state.isVirtual && timeout !== undefined)
-        timer = failAfter(timeout + RESUBSCRIBE_TIMEOUT_MS, timeoutError(timeout));
+        deadline.failAfter(timeout + RESUBSCRIBE_TIMEOUT_MS, timeoutError(timeout));
       if (state.isVirtual ? advanceTime !== false : timeout !== undefined)
         await awaitNextMessage(connection, state, options, callOptions);
     }
   } catch (error) {
-    throw deadline.signal.aborted && !signal?.aborted ? deadline.signal.reason : error;
+    throw deadline.explain(error);
   } finally {
-    clearTimeout(timer);
+    deadline.clear();
   }
-}
-
-/** Returns the maximum wait for a stream's first response, and the error to throw when that wait expires. */
-function subscribeTimeout(
-  { hasSubscribed, isVirtual }: WatchState,
-  timeout = RESUBSCRIBE_TIMEOUT_MS,
-): [ms: number, error: PeersterError] {
-  const resubscribeMs = isVirtual ? RESUBSCRIBE_TIMEOUT_MS : Math.min(timeout, RESUBSCRIBE_TIMEOUT_MS);
-  const ms = hasSubscribed ? resubscribeMs : RESPONSE_TIMEOUT_MS;
-  return [ms, new PeersterError(Status.UNAVAILABLE, '', `the server did not respond within ${ms} ms`)];
 }
 
 /** Waits until the log has another matching message, advancing virtual time if necessary. Throws `TIMED_OUT`. */

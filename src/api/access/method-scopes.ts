@@ -19,6 +19,10 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     AddPeer: 'write',
     RemovePeer: 'write',
     ListPeers: 'read',
+    ListMembers: 'read',
+    WatchMembers: 'read',
+    Join: 'write',
+    UpdateTags: 'write',
     SearchFiles: 'write', // Searching requires `write` because it sends packets to other nodes.
     CancelSearch: 'write',
     ListRoutes: 'read',

@@ -10,6 +10,7 @@ import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings } from '../../core/pr
 import {
   type Counters,
   type GetVersionVectorResponse,
+  type MembershipSummary,
   type Node,
   type NodeStorage,
   type PacketCount,
@@ -40,6 +41,21 @@ export function describeNode(control: NodeControl, version: string): Node {
     signing: signing && { publicKey: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
     storage: describeStorage(control.storage),
     stalls: describeStalls(control),
+    membership: describeMembership(control),
+    encrypted: control.info.isEncrypted === true,
+  };
+}
+
+function describeMembership(control: NodeControl): MembershipSummary | undefined {
+  const { membership, name } = control.query((node) => node);
+  if (membership === undefined) return undefined;
+  return {
+    joined: membership.hasJoined,
+    aliveCount: membership.count('alive'),
+    failedCount: membership.count('failed'),
+    leftCount: membership.count('left'),
+    neighborCount: membership.find(name)?.neighbors.length ?? 0,
+    tags: { ...membership.tags },
   };
 }
 

@@ -3,14 +3,12 @@
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { Argument, type Command, Option } from 'commander';
-import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { formatPayload } from '../../core/protocol/content.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { escapeName } from '../../core/protocol/names.js';
-import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';
 import {
   GapReason,
   type MessageFilter,
@@ -33,8 +31,14 @@ import {
   readArgument,
   UsageError,
 } from '../io.js';
-import { formatJsonMessage, formatPublisher, printList } from '../output/format-values.js';
-import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
+import { formatAge, formatJsonMessage, formatPublisher, formatTimeOfDay, printList } from '../output/format-values.js';
+import {
+  JSON_OPTION,
+  type NodeClientFlags,
+  nodeClientParser,
+  terminalWatchOptions,
+  withNodeConnection,
+} from './node-client-parser.js';
 import { sendLines } from './send-lines.js';
 
 const LIST_EXAMPLES = [
@@ -123,7 +127,7 @@ function messageCells(message: NodeMessage, { kind }: MessageFilter, hasTopics: 
   const fourth = kind === MessageKind.MESSAGE_KIND_PRIVATE ? message.destination : String(message.id || '-');
   return [
     String(message.offset),
-    formatTimeOfDay(message),
+    formatTimeOfDay(message.acceptTime),
     formatPublisher(message),
     fourth,
     from,
@@ -151,13 +155,7 @@ function formatMessage(message: NodeMessage): string {
   // The node name is set when watching all nodes of a network.
   const where = node === '' ? '' : `${escapeName(node)}  `;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
-}
-
-/** Formats the time at which a message was accepted as HH:MM:SS.mmm in UTC. */
-function formatTimeOfDay({ acceptTime }: NodeMessage): string {
-  if (acceptTime === undefined) return '-';
-  return new Date(fromTimestamp(acceptTime)).toISOString().slice(11, 23);
+  return `${escapeUnprintable(`${formatTimeOfDay(message.acceptTime)}  ${where}${escapeName(formatPublisher(message))}${id === 0 ? '' : ` ${id}`}${to}${topic && ` on ${topic}`}: ${formatText(message)}`)}\n`;
 }
 
 interface SendFlags extends NodeClientFlags {
@@ -321,23 +319,13 @@ export const watchCommand = commanderCommand((io) =>
 
 async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
   const filter = readFilter(flags);
-  const signal = io.stopSignal();
-  let isDisconnected = false;
+  const options = terminalWatchOptions('watch', flags, io);
   await withNodeConnection(flags, async (node) => {
     const messages = node.watch({
       from: flags.fromBeginning ? 'beginning' : 'now',
       resumeToken: flags.resumeToken,
       filter,
-      signal,
-      advanceTime: false, // Watching from a terminal must not advance the clock of an emulated network.
-      onSubscribed: (isReconnect) => {
-        isDisconnected = false;
-        io.err(isReconnect ? 'peerster watch: reconnected\n' : `peerster watch: watching ${flags.address}\n`);
-      },
-      onDisconnected: () => {
-        if (!isDisconnected) io.err('peerster watch: connection lost; reconnecting\n');
-        isDisconnected = true;
-      },
+      ...options,
     });
     for await (const message of messages) io.out(flags.json ? formatMessageJson(message) : formatMessage(message));
   });
@@ -399,15 +387,6 @@ function peerCells({ address, name, reachability, configured, lastHeardTime, dia
     formatAge(lastHeardTime),
     shownDialect,
   ];
-}
-
-/** Formats a timestamp as an age. A virtual timestamp has no age in real time, so it is formatted as network time. */
-function formatAge(time: Peer['lastHeardTime']): string {
-  if (time === undefined) return 'never';
-  const networkTime = toNetworkTime(fromTimestamp(time));
-  if (networkTime !== undefined) return `at ${(networkTime / 1_000).toFixed(1)} s`;
-  const seconds = (Date.now() - fromTimestamp(time)) / 1_000;
-  return `${Math.max(0, seconds).toFixed(1)} s ago`;
 }
 
 const NO_ROUTES_HINT =

@@ -4,6 +4,7 @@ import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
 import { isUnreachable, PeersterError } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
+import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
 import {
   addCredentialOptions,
   addressOption,
@@ -11,6 +12,7 @@ import {
   type CredentialFlags,
   readCredentials,
 } from '../commander-command.js';
+import type { Io } from '../io.js';
 
 /** The options that identify a node: its address and, on a network server, its name and network. */
 interface ConnectionFlags extends CredentialFlags {
@@ -54,6 +56,27 @@ export async function withNodeConnection<T>(flags: ConnectionFlags, call: (node:
   } finally {
     await node?.close();
   }
+}
+
+/** Returns the options for a watch that runs until Ctrl-C and reports its connection state on standard error. */
+export function terminalWatchOptions(
+  command: string,
+  { address }: ConnectionFlags,
+  io: Io,
+): Pick<WatchOptions, 'signal' | 'advanceTime' | 'onSubscribed' | 'onDisconnected'> {
+  let isDisconnected = false;
+  return {
+    signal: io.stopSignal(),
+    advanceTime: false, // Watching from a terminal must not advance the clock of an emulated network.
+    onSubscribed: (isReconnect) => {
+      isDisconnected = false;
+      io.err(`peerster ${command}: ${isReconnect ? 'reconnected' : `watching ${address}`}\n`);
+    },
+    onDisconnected: () => {
+      if (!isDisconnected) io.err(`peerster ${command}: connection lost; reconnecting\n`);
+      isDisconnected = true;
+    },
+  };
 }
 
 function describeFailure(error: PeersterError, { address, node }: ConnectionFlags): string {

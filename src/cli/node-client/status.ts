@@ -16,7 +16,7 @@ import {
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
 import { commanderCommand } from '../commander-command.js';
-import { formatMinutes } from '../output/format-values.js';
+import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
 import { type NodeClientFlags, nodeClientParser, withNodeConnection } from './node-client-parser.js';
 
@@ -107,6 +107,7 @@ function formatSummary(status: NodeStatus): string {
   const rows: readonly (readonly [label: string, value: string])[] = [
     ['Name', info.name],
     ['Cluster', info.cluster || 'none (compatible with the EPFL course)'],
+    ...describeCluster(info),
     ['Version', info.version],
     ['Gossip address', info.gossipAddress],
     ['API address', info.uiAddress],
@@ -128,6 +129,23 @@ function formatSummary(status: NodeStatus): string {
     ],
   ];
   return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : escapeName(value)}\n`).join('');
+}
+
+/** Returns the summary rows about encryption and membership, which exist only in a cluster. */
+function describeCluster({ cluster, encrypted, membership }: NodeInfo): (readonly [label: string, value: string])[] {
+  if (cluster === '') return [];
+  const encryption = ['Encryption', encrypted ? 'enabled' : 'disabled (no -cluster-key)'] as const;
+  if (membership === undefined) return [encryption, ['Membership', 'disabled (no -join or -membership)']];
+  const { joined, aliveCount, failedCount, leftCount, neighborCount, tags } = membership;
+  return [
+    encryption,
+    ['Membership', `${joined ? 'joined' : 'waiting for a seed'}, ${formatCount(neighborCount, 'neighbor')}`],
+    [
+      'Members',
+      `${formatNumber(aliveCount)} alive, ${formatNumber(failedCount)} failed, ${formatNumber(leftCount)} left`,
+    ],
+    ['Tags', formatTags(tags)],
+  ];
 }
 
 function formatPeers({ peerCount, peersByReachability: counts }: NodeStatus): string {

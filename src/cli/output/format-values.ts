@@ -1,8 +1,11 @@
 // Formatting helpers and the progress line that commands share. Tables are in table.ts.
 
+import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PortAccess } from '../../api/access/port-access.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
 import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
+import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';
+import type { Timestamp } from '../../gen/google/protobuf/timestamp.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Io } from '../io.js';
 
@@ -18,6 +21,28 @@ export function formatMinutes(seconds: number): string {
   if (seconds < 99.5) return `${Math.round(seconds)} s`;
   const minutes = Math.round(seconds / 60);
   return minutes < 100 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+}
+
+/** Formats a timestamp as an age. A virtual timestamp has no age in real time, so it is formatted as network time. */
+export function formatAge(time: Timestamp | undefined): string {
+  if (time === undefined) return 'never';
+  const networkTime = toNetworkTime(fromTimestamp(time));
+  if (networkTime !== undefined) return `at ${(networkTime / 1_000).toFixed(1)} s`;
+  const seconds = (Date.now() - fromTimestamp(time)) / 1_000;
+  return `${seconds < 99.5 ? `${Math.max(0, seconds).toFixed(1)} s` : formatMinutes(seconds)} ago`;
+}
+
+/** Formats a timestamp as HH:MM:SS.mmm in UTC. */
+export function formatTimeOfDay(time: Timestamp | undefined): string {
+  return time === undefined ? '-' : new Date(fromTimestamp(time)).toISOString().slice(11, 23);
+}
+
+/** Formats tags as `key=value,key=value` in ascending order of key, or as `-` if there are none. */
+export function formatTags(tags: Readonly<Record<string, string>>): string {
+  const pairs = Object.keys(tags)
+    .sort()
+    .map((key) => `${key}=${tags[key]}`);
+  return pairs.join(',') || '-';
 }
 
 /** Formats fractions between 0 and 1 as a sparkline with one character per value. */

@@ -228,6 +228,8 @@ export const LIMITS = {
   queuedEvents: 1_024,
   /** Approximate maximum size of the events that are queued for a slow WatchEvents client, in bytes. */
   queuedEventBytes: 1_048_576,
+  /** Maximum number of changes that are queued for a slow WatchMembers client. A new snapshot then replaces them. */
+  queuedMemberChanges: 1_024,
   /**
    * Default maximum number of API connections with a call in progress, which `-max-connections` overrides. Many systems
    * limit a process to 1,024 file descriptors.

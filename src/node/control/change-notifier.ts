@@ -81,7 +81,8 @@ export class ChangeNotifier {
     this.stopListening = undefined;
   }
 
-  private wakeAll(): void {
+  /** Wakes all waiters. Call this method after a change that `onChange` does not report. */
+  wakeAll(): void {
     for (const waiter of this.waiters.keys()) waiter.wake();
   }
 }

@@ -1,5 +1,6 @@
 // The listeners, waits, joining and shutdown that the UDP node and the emulator's nodes have in common.
 
+import type { Membership } from '../../core/membership/membership.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -84,12 +85,8 @@ export abstract class NodeControlBase {
   }
 
   async join(addresses: readonly string[], { timeout, signal }: JoinOptions = {}): Promise<readonly string[]> {
-    const { membership, settings, name } = this.node;
-    if (membership === undefined)
-      throw new PeersterError(
-        'INVALID_STATE',
-        'cannot join because this node runs without membership; start it with -join, or with -cluster and -membership',
-      );
+    const { settings, name } = this.node;
+    const membership = requireMembership(this.node);
     const seeds = await this.resolveSeeds(addresses);
     if (seeds.length === 0) return [];
     const listReached = (): string[] => seeds.filter((seed) => membership.hasReached(seed));
@@ -219,6 +216,17 @@ export abstract class NodeControlBase {
     this.closeController.abort(new PeersterError('CLOSED', message));
     for (const end of this.waiters.keys()) end(this.closing.reason as Error);
   }
+}
+
+/** Returns a node's membership. Throws INVALID_STATE if the node runs without membership. */
+export function requireMembership({ membership, cluster }: Node): Membership {
+  if (membership !== undefined) return membership;
+  const flags =
+    cluster === undefined ? '-join=SEED, or with -cluster=NAME and -membership' : '-membership or -join=SEED';
+  throw new PeersterError(
+    'INVALID_STATE',
+    `this node runs without membership; start it with ${flags} (in a test network, set "join" or "membership")`,
+  );
 }
 
 /** Creates the error for a join that another node has refused. */

@@ -26,6 +26,8 @@ export interface NodeInfo {
   readonly uiAddress: string;
   /** Time at which the node started, in milliseconds since the Unix epoch. */
   readonly startTime: number;
+  /** Whether the node encrypts its datagrams with a cluster key. Default: false. */
+  readonly isEncrypted?: boolean | undefined;
 }
 
 /** A read-only view of a node's log, version vector, peers and routes. */

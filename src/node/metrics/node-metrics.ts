@@ -5,6 +5,7 @@ import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { REACHABILITIES } from '../../core/peers/reachability.js';
 import { DROP_REASONS, GAP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
+import { MEMBER_CHANGE_REASONS, MEMBER_STATES } from '../../core/protocol/member.js';
 import type { LogEntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
@@ -22,6 +23,7 @@ export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): v
   addTraffic(metrics, control);
   addMessages(metrics, control);
   addPeerMetrics(metrics, control);
+  addMemberMetrics(metrics, control);
   addStalls(metrics, control);
   addLog(metrics, control);
   addLimitMetrics(metrics, control.limits);
@@ -180,6 +182,31 @@ function countPeers(control: NodeControl): readonly Sample[] {
       value: ofKind.filter(({ reachability }) => reachability === state).length,
     }));
   });
+}
+
+/** Registers the membership metrics, unless the node runs without membership. */
+function addMemberMetrics(metrics: MetricRegistry, control: NodeControl): void {
+  const { membership, name } = control.query((node) => node);
+  if (membership === undefined) return;
+  metrics.gauge(
+    {
+      name: 'peerster_members',
+      help: 'Number of cluster members including this node, by state (alive, failed or left).',
+      labelNames: ['state'],
+    },
+    () => MEMBER_STATES.map((state) => ({ labels: { state }, value: membership.count(state) })),
+  );
+  metrics.gauge(
+    { name: 'peerster_member_neighbors', help: 'Number of members to which this node has a working link.' },
+    () => membership.find(name)?.neighbors.length ?? 0,
+  );
+  const countChange = metrics.manualCounter({
+    name: 'peerster_member_changes_total',
+    help: 'Total number of changes to cluster members that this node has seen, by reason.',
+    labelNames: ['reason'],
+  });
+  for (const reason of MEMBER_CHANGE_REASONS) countChange({ reason }, 0);
+  control.onEvent(new Set(['member']), (event) => event.kind === 'member' && countChange({ reason: event.reason }));
 }
 
 function addStalls(metrics: MetricRegistry, control: NodeControl): void {

@@ -87,7 +87,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
   constructor(private readonly parts: UdpNodeParts) {
     super();
-    this.info = { ...parts.info };
+    this.info = { ...parts.info, isEncrypted: parts.keyFile !== undefined };
     this.storage = parts.storage;
     this.book = parts.book;
     this.socket = parts.socket;

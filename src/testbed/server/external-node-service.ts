@@ -49,6 +49,7 @@ export function createExternalNodeService(
   const unsupported = (reason: ErrorMessageBuilder) => () => {
     throw apiError('UNSUPPORTED', (term) => `${node.name} is an external program and ${reason(term)}`);
   };
+  const noMembership = unsupported(() => 'does not support cluster membership');
   return {
     getNode: () => ({ node: describeNode(node, context) }),
     sendMessage: createMessageSender(node, onPublish),
@@ -60,6 +61,10 @@ export function createExternalNodeService(
       (term) => `does not support removing peers; use ${term('RemoveLinks')} to unlink it from a peer`,
     ),
     listPeers: (request, call) => listPeers(context, request, call),
+    listMembers: noMembership,
+    watchMembers: noMembership,
+    join: noMembership,
+    updateTags: noMembership,
     searchFiles: (request, call) => search(node, request, call),
     cancelSearch: unsupported(() => 'does not support canceling a search; wait for the search to finish'),
     listRoutes: (request, call) => listRoutes(context, request, call),
@@ -92,6 +97,8 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     version: '',
     cluster: '',
     stalls: [],
+    membership: undefined,
+    encrypted: false,
     strategy: record.simple ? 'simple' : 'mongering',
     settings: [],
     startTime: toTimestamp(startTime),

@@ -447,6 +447,8 @@ const UNREPLAYABLE_METHODS = [
   'announceRoute',
   'addPeer',
   'removePeer',
+  'join',
+  'updateTags',
   'searchFiles',
   'shareFile',
   'downloadFile',

@@ -20,6 +20,8 @@ from peerster.enums import (
     EventKind,
     FaultKind,
     GapReason,
+    MemberChangeReason,
+    MemberState,
     MessageKind,
     NetworkEventKind,
     NodeChange,
@@ -33,7 +35,19 @@ from peerster.enums import (
     SyncMode,
 )
 from peerster.errors import PeersterError
-from peerster.models import Message, NetworkInfo, NodeInfo, NodeStatus, Peer, RunResult, SentBatch, SentMessage
+from peerster.models import (
+    Member,
+    MemberChange,
+    MemberSnapshot,
+    Message,
+    NetworkInfo,
+    NodeInfo,
+    NodeStatus,
+    Peer,
+    RunResult,
+    SentBatch,
+    SentMessage,
+)
 from peerster.sync.download import Download
 from peerster.sync.events import EventStream
 from peerster.sync.grading import grade
@@ -41,7 +55,7 @@ from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.sync.search import Search
 from peerster.sync.sweep import sweep
-from peerster.sync.watch import Watch
+from peerster.sync.watch import MemberWatch, Watch
 
 __all__ = [
     "DeliveryStatus",
@@ -52,6 +66,12 @@ __all__ = [
     "ExternalProgram",
     "FaultKind",
     "GapReason",
+    "Member",
+    "MemberChange",
+    "MemberChangeReason",
+    "MemberSnapshot",
+    "MemberState",
+    "MemberWatch",
     "Message",
     "MessageKind",
     "Network",

@@ -9,7 +9,7 @@ from typing import Any, Protocol
 
 from google.protobuf.duration_pb2 import Duration
 
-from peerster.enums import EventKind, MessageKind, NetworkEventKind
+from peerster.enums import EventKind, MemberState, MessageKind, NetworkEventKind
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
@@ -108,6 +108,11 @@ def binary_payload(payload: bytes) -> bytes:
 def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef, topic: str) -> pb.MessageFilter:
     kind_value = enum_value("kind", MessageKind, pb.MessageKind, kind)
     return pb.MessageFilter(origin=name(origin), kind=kind_value, conversation=name(conversation), topic=topic)
+
+
+def member_filter(state: str | Iterable[str], tags: Mapping[str, str] | None) -> pb.MemberFilter:
+    states = [state] if isinstance(state, str) else state
+    return pb.MemberFilter(states=[enum_value("state", MemberState, pb.MemberState, each) for each in states], tags=tags)
 
 
 def event_kinds(kinds: Iterable[str]) -> list[pb.EventKind.ValueType]:

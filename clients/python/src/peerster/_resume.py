@@ -10,6 +10,21 @@ INITIAL_BACKOFF_SECONDS = 0.05
 MAX_BACKOFF_SECONDS = 1.0
 
 
+class Backoff:
+    """The exponentially growing delay between attempts to reconnect."""
+
+    def __init__(self) -> None:
+        self._seconds = INITIAL_BACKOFF_SECONDS
+
+    def reset(self) -> None:
+        self._seconds = INITIAL_BACKOFF_SECONDS
+
+    def next_delay(self) -> float:
+        """Returns the delay before the next attempt, in seconds, and doubles the following delay."""
+        delay, self._seconds = self._seconds, min(2 * self._seconds, MAX_BACKOFF_SECONDS)
+        return delay
+
+
 class ResumeState:
     """The state that a watch carries from one subscription to the next."""
 
@@ -26,7 +41,6 @@ class ResumeState:
         )
         """The request for the next subscription."""
         self.subscribed = False
-        self.backoff = INITIAL_BACKOFF_SECONDS
         self._seen = Deduplicator()
 
     @property
@@ -49,14 +63,7 @@ class ResumeState:
         """Advances the resume token and returns the response's messages, without duplicates."""
         new_messages = [message for message in response.batch.messages if self._seen.add(message)]
         self.request.resume_token = response.resume_token
-        if new_messages:
-            self.backoff = INITIAL_BACKOFF_SECONDS
         return new_messages
-
-    def next_backoff(self) -> float:
-        """Returns the delay before the next reconnection attempt, in seconds, and doubles the following delay."""
-        backoff, self.backoff = self.backoff, min(2 * self.backoff, MAX_BACKOFF_SECONDS)
-        return backoff
 
 
 _Key = tuple[str, str, str]

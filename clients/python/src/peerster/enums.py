@@ -127,6 +127,40 @@ class PeerReachability(_StrEnum):
     """There is not enough traffic to decide."""
 
 
+class MemberState(_StrEnum):
+    """The state of a cluster member, as seen by one node."""
+
+    UNSPECIFIED = "unspecified"
+    ALIVE = "alive"
+    """A path of working links connects the node to the member."""
+    FAILED = "failed"
+    """The member has crashed or is on the other side of a partition."""
+    LEFT = "left"
+    """The member announced that it is leaving the cluster."""
+
+
+class MemberChangeReason(_StrEnum):
+    """The reason for a change to a cluster member."""
+
+    UNSPECIFIED = "unspecified"
+    JOINED = "joined"
+    """The node learned of a new member."""
+    RECOVERED = "recovered"
+    """A failed member became reachable again without a restart."""
+    RESTARTED = "restarted"
+    """The member is running with a new epoch."""
+    UPDATED = "updated"
+    """The member's tags or address changed."""
+    UNREACHABLE = "unreachable"
+    """The member failed because no path of working links leads to it any more."""
+    LEFT = "left"
+    """The member shut down gracefully."""
+    NAME_CONFLICT = "name_conflict"
+    """The member left because an older member has the same name."""
+    FORGOTTEN = "forgotten"
+    """The node removed a failed or departed member from its list."""
+
+
 class SyncMode(_StrEnum):
     """The point at which a node treats a message as stored."""
 

@@ -16,6 +16,8 @@ from peerster.enums import (
     EventKind,
     FaultKind,
     GapReason,
+    MemberChangeReason,
+    MemberState,
     MessageKind,
     NetworkEventKind,
     NodeChange,
@@ -155,6 +157,82 @@ class Peer:
 
 
 @dataclass(frozen=True)
+class Member:
+    """A member of a cluster, as seen by one node.
+
+    Attributes:
+        name: Name of the member.
+        epoch: Identifier of the member's run, which changes at every start.
+        address: Gossip address of the member.
+        state: Current state of the member.
+        reason: Reason for the last change of the member's state or epoch.
+        change_time: Time at which the node saw that change.
+        tags: The member's tags.
+        neighbors: Names of the members to which this member has a link. Empty unless the member is alive.
+        local: True if the member is the node that was asked.
+    """
+
+    name: str
+    epoch: str
+    address: str
+    state: MemberState
+    reason: MemberChangeReason
+    change_time: datetime | None
+    tags: dict[str, str]
+    neighbors: list[str]
+    local: bool
+
+
+@dataclass(frozen=True)
+class MemberSnapshot:
+    """The complete list of a cluster's members, which replaces everything that a watch has yielded before.
+
+    Attributes:
+        members: All members, ordered by name.
+        missed_change_count: Number of changes that this snapshot replaces because the reader fell behind.
+    """
+
+    members: list[Member]
+    missed_change_count: int
+
+
+@dataclass(frozen=True)
+class MemberChange:
+    """A change to one member of a cluster.
+
+    Attributes:
+        member: The member after the change. If ``reason`` is ``FORGOTTEN``, the removed member.
+        reason: Reason for the change.
+        time: Time at which the node saw the change.
+    """
+
+    member: Member
+    reason: MemberChangeReason
+    time: datetime | None
+
+
+@dataclass(frozen=True)
+class MembershipSummary:
+    """A summary of a node's view of its cluster. The member counts include the node itself.
+
+    Attributes:
+        joined: True if the node has reached a seed or needs none.
+        alive_count: Number of members that are alive.
+        failed_count: Number of members that have failed and have not been forgotten yet.
+        left_count: Number of members that have left and have not been forgotten yet.
+        neighbor_count: Number of members to which the node has a working link.
+        tags: The node's own tags.
+    """
+
+    joined: bool
+    alive_count: int
+    failed_count: int
+    left_count: int
+    neighbor_count: int
+    tags: dict[str, str]
+
+
+@dataclass(frozen=True)
 class Route:
     """An entry in a node's routing table.
 
@@ -290,6 +368,8 @@ class NodeInfo:
         storage: Persistent storage. None if the log is only in memory.
         signing: Signing state. None if the node does not sign messages.
         stalls: Origins on which the node stays behind a peer without progress.
+        membership: Summary of the node's view of its cluster. None if the node runs without membership.
+        encrypted: True if the node encrypts its gossip traffic with a cluster key.
     """
 
     name: str
@@ -307,6 +387,8 @@ class NodeInfo:
     storage: Storage | None
     signing: Signing | None
     stalls: list[ReplicationStall]
+    membership: MembershipSummary | None
+    encrypted: bool
 
 
 @dataclass(frozen=True)

@@ -294,6 +294,144 @@ export function peerReachabilityToJSON(object: PeerReachability): string {
   }
 }
 
+/** The state of a cluster member, as seen by one node. */
+export enum MemberState {
+  /** MEMBER_STATE_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  MEMBER_STATE_UNSPECIFIED = 0,
+  /** MEMBER_STATE_ALIVE - A path of working links connects the node to the member. */
+  MEMBER_STATE_ALIVE = 1,
+  /**
+   * MEMBER_STATE_FAILED - No path of working links connects the node to the member. The member may have crashed, or may be running on the
+   * other side of a partition.
+   */
+  MEMBER_STATE_FAILED = 2,
+  /** MEMBER_STATE_LEFT - The member announced that it is leaving the cluster. */
+  MEMBER_STATE_LEFT = 3,
+  UNRECOGNIZED = -1,
+}
+
+export function memberStateFromJSON(object: any): MemberState {
+  switch (object) {
+    case 0:
+    case "MEMBER_STATE_UNSPECIFIED":
+      return MemberState.MEMBER_STATE_UNSPECIFIED;
+    case 1:
+    case "MEMBER_STATE_ALIVE":
+      return MemberState.MEMBER_STATE_ALIVE;
+    case 2:
+    case "MEMBER_STATE_FAILED":
+      return MemberState.MEMBER_STATE_FAILED;
+    case 3:
+    case "MEMBER_STATE_LEFT":
+      return MemberState.MEMBER_STATE_LEFT;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return MemberState.UNRECOGNIZED;
+  }
+}
+
+export function memberStateToJSON(object: MemberState): string {
+  switch (object) {
+    case MemberState.MEMBER_STATE_UNSPECIFIED:
+      return "MEMBER_STATE_UNSPECIFIED";
+    case MemberState.MEMBER_STATE_ALIVE:
+      return "MEMBER_STATE_ALIVE";
+    case MemberState.MEMBER_STATE_FAILED:
+      return "MEMBER_STATE_FAILED";
+    case MemberState.MEMBER_STATE_LEFT:
+      return "MEMBER_STATE_LEFT";
+    case MemberState.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
+/** The reason for a change to a cluster member. */
+export enum MemberChangeReason {
+  /** MEMBER_CHANGE_REASON_UNSPECIFIED - Default value. Indicates that the field is not set. */
+  MEMBER_CHANGE_REASON_UNSPECIFIED = 0,
+  /** MEMBER_CHANGE_REASON_JOINED - The node learned of a new member. */
+  MEMBER_CHANGE_REASON_JOINED = 1,
+  /** MEMBER_CHANGE_REASON_RECOVERED - A failed member became reachable again without a restart. */
+  MEMBER_CHANGE_REASON_RECOVERED = 2,
+  /** MEMBER_CHANGE_REASON_RESTARTED - The member is running with a new epoch. */
+  MEMBER_CHANGE_REASON_RESTARTED = 3,
+  /** MEMBER_CHANGE_REASON_UPDATED - The member's tags or address changed. Its state is the same as before. */
+  MEMBER_CHANGE_REASON_UPDATED = 4,
+  /** MEMBER_CHANGE_REASON_UNREACHABLE - The member failed because no path of working links leads to it any more. */
+  MEMBER_CHANGE_REASON_UNREACHABLE = 5,
+  /** MEMBER_CHANGE_REASON_LEFT - The member shut down gracefully. */
+  MEMBER_CHANGE_REASON_LEFT = 6,
+  /** MEMBER_CHANGE_REASON_NAME_CONFLICT - The member left because another member with the same name had started earlier. */
+  MEMBER_CHANGE_REASON_NAME_CONFLICT = 7,
+  /** MEMBER_CHANGE_REASON_FORGOTTEN - The node removed a failed or departed member from its list. ListMembers no longer returns the member. */
+  MEMBER_CHANGE_REASON_FORGOTTEN = 8,
+  UNRECOGNIZED = -1,
+}
+
+export function memberChangeReasonFromJSON(object: any): MemberChangeReason {
+  switch (object) {
+    case 0:
+    case "MEMBER_CHANGE_REASON_UNSPECIFIED":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_UNSPECIFIED;
+    case 1:
+    case "MEMBER_CHANGE_REASON_JOINED":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_JOINED;
+    case 2:
+    case "MEMBER_CHANGE_REASON_RECOVERED":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_RECOVERED;
+    case 3:
+    case "MEMBER_CHANGE_REASON_RESTARTED":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_RESTARTED;
+    case 4:
+    case "MEMBER_CHANGE_REASON_UPDATED":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_UPDATED;
+    case 5:
+    case "MEMBER_CHANGE_REASON_UNREACHABLE":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_UNREACHABLE;
+    case 6:
+    case "MEMBER_CHANGE_REASON_LEFT":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_LEFT;
+    case 7:
+    case "MEMBER_CHANGE_REASON_NAME_CONFLICT":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_NAME_CONFLICT;
+    case 8:
+    case "MEMBER_CHANGE_REASON_FORGOTTEN":
+      return MemberChangeReason.MEMBER_CHANGE_REASON_FORGOTTEN;
+    case -1:
+    case "UNRECOGNIZED":
+    default:
+      return MemberChangeReason.UNRECOGNIZED;
+  }
+}
+
+export function memberChangeReasonToJSON(object: MemberChangeReason): string {
+  switch (object) {
+    case MemberChangeReason.MEMBER_CHANGE_REASON_UNSPECIFIED:
+      return "MEMBER_CHANGE_REASON_UNSPECIFIED";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_JOINED:
+      return "MEMBER_CHANGE_REASON_JOINED";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_RECOVERED:
+      return "MEMBER_CHANGE_REASON_RECOVERED";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_RESTARTED:
+      return "MEMBER_CHANGE_REASON_RESTARTED";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_UPDATED:
+      return "MEMBER_CHANGE_REASON_UPDATED";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_UNREACHABLE:
+      return "MEMBER_CHANGE_REASON_UNREACHABLE";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_LEFT:
+      return "MEMBER_CHANGE_REASON_LEFT";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_NAME_CONFLICT:
+      return "MEMBER_CHANGE_REASON_NAME_CONFLICT";
+    case MemberChangeReason.MEMBER_CHANGE_REASON_FORGOTTEN:
+      return "MEMBER_CHANGE_REASON_FORGOTTEN";
+    case MemberChangeReason.UNRECOGNIZED:
+    default:
+      return "UNRECOGNIZED";
+  }
+}
+
 /** The reason why a file search ended. */
 export enum SearchEndReason {
   /** SEARCH_END_REASON_UNSPECIFIED - Default value. Indicates that the field is not set. */
@@ -406,7 +544,10 @@ export enum EventKind {
   EVENT_KIND_ROUTE_REPAIR = 23,
   /** EVENT_KIND_GAP - The node skipped rumors of `origin`. `gap` contains the IDs and the reason. */
   EVENT_KIND_GAP = 24,
-  /** EVENT_KIND_MEMBER - A member of the cluster changed. */
+  /**
+   * EVENT_KIND_MEMBER - A member of the cluster changed. `origin` and `epoch` identify the member, `text` is its address, and `reason` is a
+   * MemberChangeReason in lowercase, for example `name-conflict`. WatchMembers provides the complete member.
+   */
   EVENT_KIND_MEMBER = 25,
   /**
    * EVENT_KIND_JOIN_REFUSED - The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
@@ -779,6 +920,33 @@ export interface Node {
    * is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
    */
   stalls: ReplicationStall[];
+  /** A summary of the node's view of its cluster. Unset if the node runs without membership. */
+  membership:
+    | MembershipSummary
+    | undefined;
+  /** True if the node encrypts and authenticates its gossip traffic with a cluster key. */
+  encrypted: boolean;
+}
+
+/** A summary of a node's view of its cluster. The member counts include the node itself. */
+export interface MembershipSummary {
+  /** True if the node has reached a seed or needs none, for example because it is a seed itself. */
+  joined: boolean;
+  /** The number of members that are alive. */
+  aliveCount: number;
+  /** The number of members that have failed and have not been forgotten yet. */
+  failedCount: number;
+  /** The number of members that have left and have not been forgotten yet. */
+  leftCount: number;
+  /** The number of members to which the node has a working link. */
+  neighborCount: number;
+  /** The node's own tags. */
+  tags: { [key: string]: string };
+}
+
+export interface MembershipSummary_TagsEntry {
+  key: string;
+  value: string;
 }
 
 /** An origin from which a node has accepted nothing for at least 20 seconds, although a peer has more of its rumors. */
@@ -1133,6 +1301,183 @@ export interface Peer {
   name: string;
   /** Whether the peer responds, as far as the existing traffic shows. */
   reachability: PeerReachability;
+}
+
+/** A member of a cluster, as seen by one node. */
+export interface Member {
+  /** The name of the member. A list contains each name at most once. */
+  name: string;
+  /** The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`). */
+  epoch: string;
+  /** The member's gossip address, as `ip:port`. On an emulated network, this is the member's name. */
+  address: string;
+  /** The current state of the member. */
+  state: MemberState;
+  /** The reason for the last change of the member's state or epoch. An update of its tags does not change this field. */
+  reason: MemberChangeReason;
+  /** The time at which this node saw the last change of the member's state or epoch. */
+  changeTime:
+    | Timestamp
+    | undefined;
+  /** The member's tags, for example `role: worker`. */
+  tags: { [key: string]: string };
+  /**
+   * The names of the members to which this member has a link, in ascending order. Empty unless the member is alive.
+   * WatchMembers does not report changes that affect only this field.
+   */
+  neighbors: string[];
+  /** True if the member is the node that serves the call. */
+  local: boolean;
+}
+
+export interface Member_TagsEntry {
+  key: string;
+  value: string;
+}
+
+/** Criteria for selecting members. A member must match every field that is set. */
+export interface MemberFilter {
+  /** Optional. Matches only members that are in one of these states. */
+  states: MemberState[];
+  /** Optional. Matches only members that have all of these tags, with exactly these values. */
+  tags: { [key: string]: string };
+}
+
+export interface MemberFilter_TagsEntry {
+  key: string;
+  value: string;
+}
+
+/** Request message for NodeService.ListMembers. */
+export interface ListMembersRequest {
+  /**
+   * Optional. The maximum number of members to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
+  pageSize: number;
+  /** Optional. The `next_page_token` from a previous ListMembers response. If empty, the first page is returned. */
+  pageToken: string;
+  /** Optional. The criteria that members must match. If unset, all members are returned. */
+  filter:
+    | MemberFilter
+    | undefined;
+  /** Optional. The `revision` from an earlier ListMembers or WatchMembers response. Required if `wait_timeout` is set. */
+  revision: string;
+  /**
+   * Optional. The maximum time to wait until the node's revision differs from `revision` (long polling). A change to
+   * any member ends the wait, regardless of the filter. If the timeout expires, the call returns the unchanged list. On
+   * an emulated network, the timeout is in virtual time, which advances while the call waits.
+   */
+  waitTimeout: Duration | undefined;
+}
+
+/** Response message for NodeService.ListMembers. */
+export interface ListMembersResponse {
+  /** The matching members, ordered by name. */
+  members: Member[];
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
+  nextPageToken: string;
+  /** An opaque token that changes with every change that WatchMembers reports. */
+  revision: string;
+}
+
+/** Request message for NodeService.WatchMembers. */
+export interface WatchMembersRequest {
+}
+
+/** Response message for NodeService.WatchMembers. */
+export interface WatchMembersResponse {
+  /** The content of this response. */
+  event:
+    | //
+    /**
+     * The complete list of members, which replaces everything that the client has received before. This is always the
+     * first response.
+     */
+    { $case: "snapshot"; value: MemberSnapshot }
+    | //
+    /** A change to one member. */
+    { $case: "change"; value: MemberChange }
+    | undefined;
+  /** The node's revision after this response (see `ListMembersResponse.revision`). */
+  revision: string;
+  /** True if the node runs in an emulated network (see `Subscribed.virtual_time`). */
+  virtualTime: boolean;
+}
+
+/** The members of a cluster at one point in time. */
+export interface MemberSnapshot {
+  /** All members, ordered by name. */
+  members: Member[];
+  /**
+   * The number of changes that this snapshot replaces because the client was reading too slowly. Always 0 in the first
+   * snapshot of a stream.
+   */
+  missedChangeCount: number;
+}
+
+/** A change to one member of a cluster. */
+export interface MemberChange {
+  /** The member after the change. If the reason is MEMBER_CHANGE_REASON_FORGOTTEN, this is the removed member. */
+  member:
+    | Member
+    | undefined;
+  /** The reason for this change. */
+  reason: MemberChangeReason;
+  /** The time at which the node saw this change. */
+  time: Timestamp | undefined;
+}
+
+/** Request message for NodeService.Join. */
+export interface JoinRequest {
+  /**
+   * Required. The gossip addresses of 1 to 64 members, as `host:port` or `[ipv6]:port`. A host name stands for all of
+   * its addresses. In a testbed network, a node's name also serves as an address.
+   */
+  addresses: string[];
+  /**
+   * Optional. The maximum time to wait for a response. The default is 10 seconds or three times the failure detection
+   * time, whichever is longer. On an emulated network, the timeout is in virtual time, which advances while the call
+   * waits.
+   */
+  timeout: Duration | undefined;
+}
+
+/** Response message for NodeService.Join. */
+export interface JoinResponse {
+  /**
+   * The addresses that the node had reached when the call returned, with host names resolved. Empty only if all
+   * addresses belong to this node, so every node of a cluster can be given the same request.
+   */
+  reachedAddresses: string[];
+}
+
+/** Request message for NodeService.UpdateTags. */
+export interface UpdateTagsRequest {
+  /**
+   * Optional. The tags to add or overwrite. A key consists of ASCII letters, digits, `.`, `_`, `-` and `/`, and starts
+   * with a letter or digit. A value is any text without control characters, and may be empty. All tags of a node must
+   * fit in 512 bytes, where each tag counts as its key, its value and two more bytes.
+   */
+  tags: { [key: string]: string };
+  /** Optional. The keys of the tags to remove. Keys that the node does not have are ignored. */
+  removeKeys: string[];
+}
+
+export interface UpdateTagsRequest_TagsEntry {
+  key: string;
+  value: string;
+}
+
+/** Response message for NodeService.UpdateTags. */
+export interface UpdateTagsResponse {
+  /** All tags of the node after the update. */
+  tags: { [key: string]: string };
+}
+
+export interface UpdateTagsResponse_TagsEntry {
+  key: string;
+  value: string;
 }
 
 /** Request message for NodeService.SearchFiles. */
@@ -2682,6 +3027,8 @@ function createBaseNode(): Node {
     signing: undefined,
     cluster: "",
     stalls: [],
+    membership: undefined,
+    encrypted: false,
   };
 }
 
@@ -2734,6 +3081,12 @@ export const Node: MessageFns<Node> = {
     }
     for (const v of message.stalls) {
       ReplicationStall.encode(v!, writer.uint32(170).fork()).join();
+    }
+    if (message.membership !== undefined) {
+      MembershipSummary.encode(message.membership, writer.uint32(178).fork()).join();
+    }
+    if (message.encrypted !== false) {
+      writer.uint32(184).bool(message.encrypted);
     }
     return writer;
   },
@@ -2871,6 +3224,22 @@ export const Node: MessageFns<Node> = {
             message.stalls.push(ReplicationStall.decode(reader, reader.uint32()));
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.membership = MembershipSummary.decode(reader, reader.uint32());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2922,6 +3291,8 @@ export const Node: MessageFns<Node> = {
       stalls: globalThis.Array.isArray(object?.stalls)
         ? object.stalls.map((e: any) => ReplicationStall.fromJSON(e))
         : [],
+      membership: isSet(object.membership) ? MembershipSummary.fromJSON(object.membership) : undefined,
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
     };
   },
 
@@ -2972,6 +3343,12 @@ export const Node: MessageFns<Node> = {
     if (message.stalls?.length) {
       obj.stalls = message.stalls.map((e) => ReplicationStall.toJSON(e));
     }
+    if (message.membership !== undefined) {
+      obj.membership = MembershipSummary.toJSON(message.membership);
+    }
+    if (message.encrypted !== false) {
+      obj.encrypted = message.encrypted;
+    }
     return obj;
   },
 
@@ -3005,6 +3382,290 @@ export const Node: MessageFns<Node> = {
       : undefined;
     message.cluster = object.cluster ?? "";
     message.stalls = object.stalls?.map((e) => ReplicationStall.fromPartial(e)) || [];
+    message.membership = (object.membership !== undefined && object.membership !== null)
+      ? MembershipSummary.fromPartial(object.membership)
+      : undefined;
+    message.encrypted = object.encrypted ?? false;
+    return message;
+  },
+};
+
+function createBaseMembershipSummary(): MembershipSummary {
+  return { joined: false, aliveCount: 0, failedCount: 0, leftCount: 0, neighborCount: 0, tags: {} };
+}
+
+export const MembershipSummary: MessageFns<MembershipSummary> = {
+  encode(message: MembershipSummary, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.joined !== false) {
+      writer.uint32(8).bool(message.joined);
+    }
+    if (message.aliveCount !== 0) {
+      writer.uint32(16).uint32(message.aliveCount);
+    }
+    if (message.failedCount !== 0) {
+      writer.uint32(24).uint32(message.failedCount);
+    }
+    if (message.leftCount !== 0) {
+      writer.uint32(32).uint32(message.leftCount);
+    }
+    if (message.neighborCount !== 0) {
+      writer.uint32(40).uint32(message.neighborCount);
+    }
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      MembershipSummary_TagsEntry.encode({ key: key as any, value }, writer.uint32(50).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MembershipSummary {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMembershipSummary();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.joined = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.aliveCount = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failedCount = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.leftCount = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.neighborCount = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            const entry6 = MembershipSummary_TagsEntry.decode(reader, reader.uint32());
+            if (entry6.value !== undefined) {
+              message.tags[entry6.key] = entry6.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MembershipSummary {
+    return {
+      joined: isSet(object.joined) ? globalThis.Boolean(object.joined) : false,
+      aliveCount: isSet(object.aliveCount)
+        ? globalThis.Number(object.aliveCount)
+        : isSet(object.alive_count)
+        ? globalThis.Number(object.alive_count)
+        : 0,
+      failedCount: isSet(object.failedCount)
+        ? globalThis.Number(object.failedCount)
+        : isSet(object.failed_count)
+        ? globalThis.Number(object.failed_count)
+        : 0,
+      leftCount: isSet(object.leftCount)
+        ? globalThis.Number(object.leftCount)
+        : isSet(object.left_count)
+        ? globalThis.Number(object.left_count)
+        : 0,
+      neighborCount: isSet(object.neighborCount)
+        ? globalThis.Number(object.neighborCount)
+        : isSet(object.neighbor_count)
+        ? globalThis.Number(object.neighbor_count)
+        : 0,
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+    };
+  },
+
+  toJSON(message: MembershipSummary): unknown {
+    const obj: any = {};
+    if (message.joined !== false) {
+      obj.joined = message.joined;
+    }
+    if (message.aliveCount !== 0) {
+      obj.aliveCount = Math.round(message.aliveCount);
+    }
+    if (message.failedCount !== 0) {
+      obj.failedCount = Math.round(message.failedCount);
+    }
+    if (message.leftCount !== 0) {
+      obj.leftCount = Math.round(message.leftCount);
+    }
+    if (message.neighborCount !== 0) {
+      obj.neighborCount = Math.round(message.neighborCount);
+    }
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MembershipSummary>): MembershipSummary {
+    return MembershipSummary.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MembershipSummary>): MembershipSummary {
+    const message = createBaseMembershipSummary();
+    message.joined = object.joined ?? false;
+    message.aliveCount = object.aliveCount ?? 0;
+    message.failedCount = object.failedCount ?? 0;
+    message.leftCount = object.leftCount ?? 0;
+    message.neighborCount = object.neighborCount ?? 0;
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseMembershipSummary_TagsEntry(): MembershipSummary_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const MembershipSummary_TagsEntry: MessageFns<MembershipSummary_TagsEntry> = {
+  encode(message: MembershipSummary_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MembershipSummary_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMembershipSummary_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MembershipSummary_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: MembershipSummary_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MembershipSummary_TagsEntry>): MembershipSummary_TagsEntry {
+    return MembershipSummary_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MembershipSummary_TagsEntry>): MembershipSummary_TagsEntry {
+    const message = createBaseMembershipSummary_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
@@ -5489,6 +6150,1735 @@ export const Peer: MessageFns<Peer> = {
     message.dialect = object.dialect ?? 0;
     message.name = object.name ?? "";
     message.reachability = object.reachability ?? 0;
+    return message;
+  },
+};
+
+function createBaseMember(): Member {
+  return {
+    name: "",
+    epoch: "",
+    address: "",
+    state: 0,
+    reason: 0,
+    changeTime: undefined,
+    tags: {},
+    neighbors: [],
+    local: false,
+  };
+}
+
+export const Member: MessageFns<Member> = {
+  encode(message: Member, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.epoch !== "") {
+      writer.uint32(18).string(message.epoch);
+    }
+    if (message.address !== "") {
+      writer.uint32(26).string(message.address);
+    }
+    if (message.state !== 0) {
+      writer.uint32(32).int32(message.state);
+    }
+    if (message.reason !== 0) {
+      writer.uint32(40).int32(message.reason);
+    }
+    if (message.changeTime !== undefined) {
+      Timestamp.encode(message.changeTime, writer.uint32(50).fork()).join();
+    }
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      Member_TagsEntry.encode({ key: key as any, value }, writer.uint32(58).fork()).join();
+    });
+    for (const v of message.neighbors) {
+      writer.uint32(66).string(v!);
+    }
+    if (message.local !== false) {
+      writer.uint32(72).bool(message.local);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Member {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMember();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.reason = reader.int32() as any;
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.changeTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            const entry7 = Member_TagsEntry.decode(reader, reader.uint32());
+            if (entry7.value !== undefined) {
+              message.tags[entry7.key] = entry7.value;
+            }
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.neighbors.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.local = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Member {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : "",
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      state: isSet(object.state) ? memberStateFromJSON(object.state) : 0,
+      reason: isSet(object.reason) ? memberChangeReasonFromJSON(object.reason) : 0,
+      changeTime: isSet(object.changeTime)
+        ? fromJsonTimestamp(object.changeTime)
+        : isSet(object.change_time)
+        ? fromJsonTimestamp(object.change_time)
+        : undefined,
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      neighbors: globalThis.Array.isArray(object?.neighbors)
+        ? object.neighbors.map((e: any) => globalThis.String(e))
+        : [],
+      local: isSet(object.local) ? globalThis.Boolean(object.local) : false,
+    };
+  },
+
+  toJSON(message: Member): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.epoch !== "") {
+      obj.epoch = message.epoch;
+    }
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.state !== 0) {
+      obj.state = memberStateToJSON(message.state);
+    }
+    if (message.reason !== 0) {
+      obj.reason = memberChangeReasonToJSON(message.reason);
+    }
+    if (message.changeTime !== undefined) {
+      obj.changeTime = fromTimestamp(message.changeTime).toISOString();
+    }
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
+    if (message.neighbors?.length) {
+      obj.neighbors = message.neighbors;
+    }
+    if (message.local !== false) {
+      obj.local = message.local;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Member>): Member {
+    return Member.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Member>): Member {
+    const message = createBaseMember();
+    message.name = object.name ?? "";
+    message.epoch = object.epoch ?? "";
+    message.address = object.address ?? "";
+    message.state = object.state ?? 0;
+    message.reason = object.reason ?? 0;
+    message.changeTime = (object.changeTime !== undefined && object.changeTime !== null)
+      ? Timestamp.fromPartial(object.changeTime)
+      : undefined;
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.neighbors = object.neighbors?.map((e) => e) || [];
+    message.local = object.local ?? false;
+    return message;
+  },
+};
+
+function createBaseMember_TagsEntry(): Member_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const Member_TagsEntry: MessageFns<Member_TagsEntry> = {
+  encode(message: Member_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Member_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMember_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Member_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: Member_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Member_TagsEntry>): Member_TagsEntry {
+    return Member_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Member_TagsEntry>): Member_TagsEntry {
+    const message = createBaseMember_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseMemberFilter(): MemberFilter {
+  return { states: [], tags: {} };
+}
+
+export const MemberFilter: MessageFns<MemberFilter> = {
+  encode(message: MemberFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.states.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.states) {
+        writer.int32(v);
+      }
+      writer.join();
+    }
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      MemberFilter_TagsEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberFilter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.states.push(reader.int32() as any);
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.states.push(reader.int32() as any);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            const entry2 = MemberFilter_TagsEntry.decode(reader, reader.uint32());
+            if (entry2.value !== undefined) {
+              message.tags[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberFilter {
+    return {
+      states: globalThis.Array.isArray(object?.states) ? object.states.map((e: any) => memberStateFromJSON(e)) : [],
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+    };
+  },
+
+  toJSON(message: MemberFilter): unknown {
+    const obj: any = {};
+    if (message.states?.length) {
+      obj.states = message.states.map((e) => memberStateToJSON(e));
+    }
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberFilter>): MemberFilter {
+    return MemberFilter.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberFilter>): MemberFilter {
+    const message = createBaseMemberFilter();
+    message.states = object.states?.map((e) => e) || [];
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseMemberFilter_TagsEntry(): MemberFilter_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const MemberFilter_TagsEntry: MessageFns<MemberFilter_TagsEntry> = {
+  encode(message: MemberFilter_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberFilter_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberFilter_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberFilter_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: MemberFilter_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberFilter_TagsEntry>): MemberFilter_TagsEntry {
+    return MemberFilter_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberFilter_TagsEntry>): MemberFilter_TagsEntry {
+    const message = createBaseMemberFilter_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseListMembersRequest(): ListMembersRequest {
+  return { pageSize: 0, pageToken: "", filter: undefined, revision: "", waitTimeout: undefined };
+}
+
+export const ListMembersRequest: MessageFns<ListMembersRequest> = {
+  encode(message: ListMembersRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pageSize !== 0) {
+      writer.uint32(8).int32(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(18).string(message.pageToken);
+    }
+    if (message.filter !== undefined) {
+      MemberFilter.encode(message.filter, writer.uint32(26).fork()).join();
+    }
+    if (message.revision !== "") {
+      writer.uint32(34).string(message.revision);
+    }
+    if (message.waitTimeout !== undefined) {
+      Duration.encode(message.waitTimeout, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListMembersRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListMembersRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.pageSize = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.filter = MemberFilter.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.waitTimeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListMembersRequest {
+    return {
+      pageSize: isSet(object.pageSize)
+        ? globalThis.Number(object.pageSize)
+        : isSet(object.page_size)
+        ? globalThis.Number(object.page_size)
+        : 0,
+      pageToken: isSet(object.pageToken)
+        ? globalThis.String(object.pageToken)
+        : isSet(object.page_token)
+        ? globalThis.String(object.page_token)
+        : "",
+      filter: isSet(object.filter) ? MemberFilter.fromJSON(object.filter) : undefined,
+      revision: isSet(object.revision) ? globalThis.String(object.revision) : "",
+      waitTimeout: isSet(object.waitTimeout)
+        ? Duration.fromJSON(object.waitTimeout)
+        : isSet(object.wait_timeout)
+        ? Duration.fromJSON(object.wait_timeout)
+        : undefined,
+    };
+  },
+
+  toJSON(message: ListMembersRequest): unknown {
+    const obj: any = {};
+    if (message.pageSize !== 0) {
+      obj.pageSize = Math.round(message.pageSize);
+    }
+    if (message.pageToken !== "") {
+      obj.pageToken = message.pageToken;
+    }
+    if (message.filter !== undefined) {
+      obj.filter = MemberFilter.toJSON(message.filter);
+    }
+    if (message.revision !== "") {
+      obj.revision = message.revision;
+    }
+    if (message.waitTimeout !== undefined) {
+      obj.waitTimeout = Duration.toJSON(message.waitTimeout);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ListMembersRequest>): ListMembersRequest {
+    return ListMembersRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListMembersRequest>): ListMembersRequest {
+    const message = createBaseListMembersRequest();
+    message.pageSize = object.pageSize ?? 0;
+    message.pageToken = object.pageToken ?? "";
+    message.filter = (object.filter !== undefined && object.filter !== null)
+      ? MemberFilter.fromPartial(object.filter)
+      : undefined;
+    message.revision = object.revision ?? "";
+    message.waitTimeout = (object.waitTimeout !== undefined && object.waitTimeout !== null)
+      ? Duration.fromPartial(object.waitTimeout)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseListMembersResponse(): ListMembersResponse {
+  return { members: [], nextPageToken: "", revision: "" };
+}
+
+export const ListMembersResponse: MessageFns<ListMembersResponse> = {
+  encode(message: ListMembersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.members) {
+      Member.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.revision !== "") {
+      writer.uint32(26).string(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListMembersResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListMembersResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.members.push(Member.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ListMembersResponse {
+    return {
+      members: globalThis.Array.isArray(object?.members) ? object.members.map((e: any) => Member.fromJSON(e)) : [],
+      nextPageToken: isSet(object.nextPageToken)
+        ? globalThis.String(object.nextPageToken)
+        : isSet(object.next_page_token)
+        ? globalThis.String(object.next_page_token)
+        : "",
+      revision: isSet(object.revision) ? globalThis.String(object.revision) : "",
+    };
+  },
+
+  toJSON(message: ListMembersResponse): unknown {
+    const obj: any = {};
+    if (message.members?.length) {
+      obj.members = message.members.map((e) => Member.toJSON(e));
+    }
+    if (message.nextPageToken !== "") {
+      obj.nextPageToken = message.nextPageToken;
+    }
+    if (message.revision !== "") {
+      obj.revision = message.revision;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ListMembersResponse>): ListMembersResponse {
+    return ListMembersResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListMembersResponse>): ListMembersResponse {
+    const message = createBaseListMembersResponse();
+    message.members = object.members?.map((e) => Member.fromPartial(e)) || [];
+    message.nextPageToken = object.nextPageToken ?? "";
+    message.revision = object.revision ?? "";
+    return message;
+  },
+};
+
+function createBaseWatchMembersRequest(): WatchMembersRequest {
+  return {};
+}
+
+export const WatchMembersRequest: MessageFns<WatchMembersRequest> = {
+  encode(_: WatchMembersRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchMembersRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchMembersRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): WatchMembersRequest {
+    return {};
+  },
+
+  toJSON(_: WatchMembersRequest): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<WatchMembersRequest>): WatchMembersRequest {
+    return WatchMembersRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<WatchMembersRequest>): WatchMembersRequest {
+    const message = createBaseWatchMembersRequest();
+    return message;
+  },
+};
+
+function createBaseWatchMembersResponse(): WatchMembersResponse {
+  return { event: undefined, revision: "", virtualTime: false };
+}
+
+export const WatchMembersResponse: MessageFns<WatchMembersResponse> = {
+  encode(message: WatchMembersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    switch (message.event?.$case) {
+      case "snapshot":
+        MemberSnapshot.encode(message.event.value, writer.uint32(10).fork()).join();
+        break;
+      case "change":
+        MemberChange.encode(message.event.value, writer.uint32(18).fork()).join();
+        break;
+    }
+    if (message.revision !== "") {
+      writer.uint32(26).string(message.revision);
+    }
+    if (message.virtualTime !== false) {
+      writer.uint32(32).bool(message.virtualTime);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WatchMembersResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWatchMembersResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.event = { $case: "snapshot", value: MemberSnapshot.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.event = { $case: "change", value: MemberChange.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.virtualTime = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): WatchMembersResponse {
+    return {
+      event: isSet(object.snapshot)
+        ? { $case: "snapshot", value: MemberSnapshot.fromJSON(object.snapshot) }
+        : isSet(object.change)
+        ? { $case: "change", value: MemberChange.fromJSON(object.change) }
+        : undefined,
+      revision: isSet(object.revision) ? globalThis.String(object.revision) : "",
+      virtualTime: isSet(object.virtualTime)
+        ? globalThis.Boolean(object.virtualTime)
+        : isSet(object.virtual_time)
+        ? globalThis.Boolean(object.virtual_time)
+        : false,
+    };
+  },
+
+  toJSON(message: WatchMembersResponse): unknown {
+    const obj: any = {};
+    if (message.event?.$case === "snapshot") {
+      obj.snapshot = MemberSnapshot.toJSON(message.event.value);
+    } else if (message.event?.$case === "change") {
+      obj.change = MemberChange.toJSON(message.event.value);
+    }
+    if (message.revision !== "") {
+      obj.revision = message.revision;
+    }
+    if (message.virtualTime !== false) {
+      obj.virtualTime = message.virtualTime;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<WatchMembersResponse>): WatchMembersResponse {
+    return WatchMembersResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WatchMembersResponse>): WatchMembersResponse {
+    const message = createBaseWatchMembersResponse();
+    switch (object.event?.$case) {
+      case "snapshot": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "snapshot", value: MemberSnapshot.fromPartial(object.event.value) };
+        }
+        break;
+      }
+      case "change": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "change", value: MemberChange.fromPartial(object.event.value) };
+        }
+        break;
+      }
+    }
+    message.revision = object.revision ?? "";
+    message.virtualTime = object.virtualTime ?? false;
+    return message;
+  },
+};
+
+function createBaseMemberSnapshot(): MemberSnapshot {
+  return { members: [], missedChangeCount: 0 };
+}
+
+export const MemberSnapshot: MessageFns<MemberSnapshot> = {
+  encode(message: MemberSnapshot, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.members) {
+      Member.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.missedChangeCount !== 0) {
+      writer.uint32(16).uint32(message.missedChangeCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberSnapshot {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberSnapshot();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.members.push(Member.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.missedChangeCount = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberSnapshot {
+    return {
+      members: globalThis.Array.isArray(object?.members) ? object.members.map((e: any) => Member.fromJSON(e)) : [],
+      missedChangeCount: isSet(object.missedChangeCount)
+        ? globalThis.Number(object.missedChangeCount)
+        : isSet(object.missed_change_count)
+        ? globalThis.Number(object.missed_change_count)
+        : 0,
+    };
+  },
+
+  toJSON(message: MemberSnapshot): unknown {
+    const obj: any = {};
+    if (message.members?.length) {
+      obj.members = message.members.map((e) => Member.toJSON(e));
+    }
+    if (message.missedChangeCount !== 0) {
+      obj.missedChangeCount = Math.round(message.missedChangeCount);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberSnapshot>): MemberSnapshot {
+    return MemberSnapshot.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberSnapshot>): MemberSnapshot {
+    const message = createBaseMemberSnapshot();
+    message.members = object.members?.map((e) => Member.fromPartial(e)) || [];
+    message.missedChangeCount = object.missedChangeCount ?? 0;
+    return message;
+  },
+};
+
+function createBaseMemberChange(): MemberChange {
+  return { member: undefined, reason: 0, time: undefined };
+}
+
+export const MemberChange: MessageFns<MemberChange> = {
+  encode(message: MemberChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.member !== undefined) {
+      Member.encode(message.member, writer.uint32(10).fork()).join();
+    }
+    if (message.reason !== 0) {
+      writer.uint32(16).int32(message.reason);
+    }
+    if (message.time !== undefined) {
+      Timestamp.encode(message.time, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.member = Member.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.reason = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.time = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberChange {
+    return {
+      member: isSet(object.member) ? Member.fromJSON(object.member) : undefined,
+      reason: isSet(object.reason) ? memberChangeReasonFromJSON(object.reason) : 0,
+      time: isSet(object.time) ? fromJsonTimestamp(object.time) : undefined,
+    };
+  },
+
+  toJSON(message: MemberChange): unknown {
+    const obj: any = {};
+    if (message.member !== undefined) {
+      obj.member = Member.toJSON(message.member);
+    }
+    if (message.reason !== 0) {
+      obj.reason = memberChangeReasonToJSON(message.reason);
+    }
+    if (message.time !== undefined) {
+      obj.time = fromTimestamp(message.time).toISOString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberChange>): MemberChange {
+    return MemberChange.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberChange>): MemberChange {
+    const message = createBaseMemberChange();
+    message.member = (object.member !== undefined && object.member !== null)
+      ? Member.fromPartial(object.member)
+      : undefined;
+    message.reason = object.reason ?? 0;
+    message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
+    return message;
+  },
+};
+
+function createBaseJoinRequest(): JoinRequest {
+  return { addresses: [], timeout: undefined };
+}
+
+export const JoinRequest: MessageFns<JoinRequest> = {
+  encode(message: JoinRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.addresses) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JoinRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJoinRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.addresses.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JoinRequest {
+    return {
+      addresses: globalThis.Array.isArray(object?.addresses)
+        ? object.addresses.map((e: any) => globalThis.String(e))
+        : [],
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+    };
+  },
+
+  toJSON(message: JoinRequest): unknown {
+    const obj: any = {};
+    if (message.addresses?.length) {
+      obj.addresses = message.addresses;
+    }
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JoinRequest>): JoinRequest {
+    return JoinRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JoinRequest>): JoinRequest {
+    const message = createBaseJoinRequest();
+    message.addresses = object.addresses?.map((e) => e) || [];
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseJoinResponse(): JoinResponse {
+  return { reachedAddresses: [] };
+}
+
+export const JoinResponse: MessageFns<JoinResponse> = {
+  encode(message: JoinResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.reachedAddresses) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JoinResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJoinResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reachedAddresses.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JoinResponse {
+    return {
+      reachedAddresses: globalThis.Array.isArray(object?.reachedAddresses)
+        ? object.reachedAddresses.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.reached_addresses)
+        ? object.reached_addresses.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: JoinResponse): unknown {
+    const obj: any = {};
+    if (message.reachedAddresses?.length) {
+      obj.reachedAddresses = message.reachedAddresses;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JoinResponse>): JoinResponse {
+    return JoinResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JoinResponse>): JoinResponse {
+    const message = createBaseJoinResponse();
+    message.reachedAddresses = object.reachedAddresses?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseUpdateTagsRequest(): UpdateTagsRequest {
+  return { tags: {}, removeKeys: [] };
+}
+
+export const UpdateTagsRequest: MessageFns<UpdateTagsRequest> = {
+  encode(message: UpdateTagsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      UpdateTagsRequest_TagsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    for (const v of message.removeKeys) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateTagsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateTagsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = UpdateTagsRequest_TagsEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.tags[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.removeKeys.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpdateTagsRequest {
+    return {
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      removeKeys: globalThis.Array.isArray(object?.removeKeys)
+        ? object.removeKeys.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.remove_keys)
+        ? object.remove_keys.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: UpdateTagsRequest): unknown {
+    const obj: any = {};
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
+    if (message.removeKeys?.length) {
+      obj.removeKeys = message.removeKeys;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<UpdateTagsRequest>): UpdateTagsRequest {
+    return UpdateTagsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateTagsRequest>): UpdateTagsRequest {
+    const message = createBaseUpdateTagsRequest();
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.removeKeys = object.removeKeys?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseUpdateTagsRequest_TagsEntry(): UpdateTagsRequest_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const UpdateTagsRequest_TagsEntry: MessageFns<UpdateTagsRequest_TagsEntry> = {
+  encode(message: UpdateTagsRequest_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateTagsRequest_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateTagsRequest_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpdateTagsRequest_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: UpdateTagsRequest_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<UpdateTagsRequest_TagsEntry>): UpdateTagsRequest_TagsEntry {
+    return UpdateTagsRequest_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateTagsRequest_TagsEntry>): UpdateTagsRequest_TagsEntry {
+    const message = createBaseUpdateTagsRequest_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseUpdateTagsResponse(): UpdateTagsResponse {
+  return { tags: {} };
+}
+
+export const UpdateTagsResponse: MessageFns<UpdateTagsResponse> = {
+  encode(message: UpdateTagsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      UpdateTagsResponse_TagsEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateTagsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateTagsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = UpdateTagsResponse_TagsEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.tags[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpdateTagsResponse {
+    return {
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+    };
+  },
+
+  toJSON(message: UpdateTagsResponse): unknown {
+    const obj: any = {};
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<UpdateTagsResponse>): UpdateTagsResponse {
+    return UpdateTagsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateTagsResponse>): UpdateTagsResponse {
+    const message = createBaseUpdateTagsResponse();
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseUpdateTagsResponse_TagsEntry(): UpdateTagsResponse_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const UpdateTagsResponse_TagsEntry: MessageFns<UpdateTagsResponse_TagsEntry> = {
+  encode(message: UpdateTagsResponse_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateTagsResponse_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateTagsResponse_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpdateTagsResponse_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: UpdateTagsResponse_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<UpdateTagsResponse_TagsEntry>): UpdateTagsResponse_TagsEntry {
+    return UpdateTagsResponse_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UpdateTagsResponse_TagsEntry>): UpdateTagsResponse_TagsEntry {
+    const message = createBaseUpdateTagsResponse_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
@@ -9313,6 +11703,90 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
+     * Lists the members of the node's cluster, including the node itself, ordered by name.
+     *
+     * The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+     * remain in the list until the `memberExpiry` setting has passed.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+     *   `revision` is set.
+     */
+    listMembers: {
+      name: "ListMembers",
+      requestType: ListMembersRequest as typeof ListMembersRequest,
+      requestStream: false,
+      responseType: ListMembersResponse as typeof ListMembersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Streams a snapshot of the cluster's members, followed by every change.
+     *
+     * The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+     * The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+     * sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+     * new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+     * - UNAVAILABLE (CLOSED): The node shut down.
+     */
+    watchMembers: {
+      name: "WatchMembers",
+      requestType: WatchMembersRequest as typeof WatchMembersRequest,
+      requestStream: false,
+      responseType: WatchMembersResponse as typeof WatchMembersResponse,
+      responseStream: true,
+      options: {},
+    },
+    /**
+     * Joins the node to the members at the given addresses, which merges their views of the cluster.
+     *
+     * The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+     * addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+     * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+     * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+     * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+     *   respond. The node keeps trying the addresses in the background.
+     */
+    join: {
+      name: "Join",
+      requestType: JoinRequest as typeof JoinRequest,
+      requestStream: false,
+      responseType: JoinResponse as typeof JoinResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Sets and removes tags of this node. Tags that the request does not mention keep their values.
+     *
+     * The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+     * not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+     *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+     */
+    updateTags: {
+      name: "UpdateTags",
+      requestType: UpdateTagsRequest as typeof UpdateTagsRequest,
+      requestStream: false,
+      responseType: UpdateTagsResponse as typeof UpdateTagsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
      * Searches other nodes for files whose names match the given keywords.
      *
      * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -9694,6 +12168,71 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /** Lists the node's configured peers, followed by its discovered peers. */
   listPeers(request: ListPeersRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListPeersResponse>>;
   /**
+   * Lists the members of the node's cluster, including the node itself, ordered by name.
+   *
+   * The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+   * remain in the list until the `memberExpiry` setting has passed.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+   *   `revision` is set.
+   */
+  listMembers(
+    request: ListMembersRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<ListMembersResponse>>;
+  /**
+   * Streams a snapshot of the cluster's members, followed by every change.
+   *
+   * The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+   * The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+   * sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+   * new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+   * - UNAVAILABLE (CLOSED): The node shut down.
+   */
+  watchMembers(
+    request: WatchMembersRequest,
+    context: CallContext & CallContextExt,
+  ): ServerStreamingMethodResult<DeepPartial<WatchMembersResponse>>;
+  /**
+   * Joins the node to the members at the given addresses, which merges their views of the cluster.
+   *
+   * The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+   * addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+   * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+   *   respond. The node keeps trying the addresses in the background.
+   */
+  join(request: JoinRequest, context: CallContext & CallContextExt): Promise<DeepPartial<JoinResponse>>;
+  /**
+   * Sets and removes tags of this node. Tags that the request does not mention keep their values.
+   *
+   * The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+   * not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+   *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+   */
+  updateTags(
+    request: UpdateTagsRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<UpdateTagsResponse>>;
+  /**
    * Searches other nodes for files whose names match the given keywords.
    *
    * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -10012,6 +12551,71 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /** Lists the node's configured peers, followed by its discovered peers. */
   listPeers(request: DeepPartial<ListPeersRequest>, options?: CallOptions & CallOptionsExt): Promise<ListPeersResponse>;
   /**
+   * Lists the members of the node's cluster, including the node itself, ordered by name.
+   *
+   * The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+   * remain in the list until the `memberExpiry` setting has passed.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+   *   `revision` is set.
+   */
+  listMembers(
+    request: DeepPartial<ListMembersRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<ListMembersResponse>;
+  /**
+   * Streams a snapshot of the cluster's members, followed by every change.
+   *
+   * The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+   * The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+   * sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+   * new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+   * - UNAVAILABLE (CLOSED): The node shut down.
+   */
+  watchMembers(
+    request: DeepPartial<WatchMembersRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): AsyncIterable<WatchMembersResponse>;
+  /**
+   * Joins the node to the members at the given addresses, which merges their views of the cluster.
+   *
+   * The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+   * addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+   * - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+   *   respond. The node keeps trying the addresses in the background.
+   */
+  join(request: DeepPartial<JoinRequest>, options?: CallOptions & CallOptionsExt): Promise<JoinResponse>;
+  /**
+   * Sets and removes tags of this node. Tags that the request does not mention keep their values.
+   *
+   * The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+   * not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+   *   tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+   */
+  updateTags(
+    request: DeepPartial<UpdateTagsRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<UpdateTagsResponse>;
+  /**
    * Searches other nodes for files whose names match the given keywords.
    *
    * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -10260,6 +12864,10 @@ function fromJsonTimestamp(o: any): Timestamp {
   } else {
     return Timestamp.fromJSON(o);
   }
+}
+
+function isObject(value: any): boolean {
+  return typeof value === "object" && value !== null;
 }
 
 function isSet(value: any): boolean {

@@ -483,6 +483,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       gossipAddress: `virtual:${index}`,
       uiAddress: '',
       startTime: this.time.toWall(since),
+      isEncrypted: this.options.encrypted,
     };
   }
 

@@ -13,6 +13,6 @@ from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.aio.search import Search
 from peerster.aio.sweep import sweep
-from peerster.aio.watch import Watch
+from peerster.aio.watch import MemberWatch, Watch
 
-__all__ = ["Download", "EventStream", "Network", "Node", "Search", "Watch", "grade", "sweep"]
+__all__ = ["Download", "EventStream", "MemberWatch", "Network", "Node", "Search", "Watch", "grade", "sweep"]

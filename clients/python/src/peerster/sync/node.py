@@ -33,8 +33,8 @@ from peerster.sync._start import start_program, wait_until_ready
 from peerster.sync.download import Download
 from peerster.sync.events import EventStream
 from peerster.sync.search import Search
-from peerster.sync.watch import Watch
-from peerster.enums import EventKind, MessageKind
+from peerster.sync.watch import MemberWatch, Watch
+from peerster.enums import EventKind, MemberState, MessageKind
 from peerster.errors import PeersterError, client_closed
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
@@ -43,6 +43,8 @@ if TYPE_CHECKING:
     from peerster.sync._grpc import UnaryUnaryMultiCallable
 
 _RECONNECT_INTERVAL_SECONDS = 0.02
+_MEMBER_PAGE_SIZE = 10_000
+"""The largest page of ListMembers. A single page is a consistent view of the cluster."""
 
 
 class Node:
@@ -60,7 +62,7 @@ class Node:
     Attributes:
         address: Address of the gRPC server that serves this node's API. See also ``gossip_address``.
         process: The node's process if ``Node.start`` started it, otherwise None.
-        default_timeout: Timeout for ``watch`` calls that do not specify one.
+        default_timeout: Timeout for ``watch`` and ``watch_members`` calls that do not specify one.
     """
 
     default_timeout: Seconds | None = None
@@ -371,7 +373,7 @@ class Node:
         """
         state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation, topic))
         timeout = self.default_timeout if timeout is None else timeout
-        return Watch._open(self._name or self.address, self._rpc, self._metadata, state, timeout, advance_time)
+        return Watch(self._name or self.address, self._rpc, self._metadata, state, timeout, advance_time)._open()
 
     def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
         """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
@@ -460,6 +462,89 @@ class Node:
         """Returns the node's peers, with configured peers first."""
         responses = pages(self._rpc.ListPeers, pb.ListPeersRequest(), self._metadata)
         return [convert(models.Peer, peer) for page in responses for peer in page.peers]
+
+    def members(
+        self, *, state: MemberState | str | Iterable[MemberState | str] = (), tags: Mapping[str, str] | None = None
+    ) -> list[models.Member]:
+        """Returns the members of the node's cluster, including the node itself, ordered by name.
+
+        Args:
+            state: Includes only members in this state, or in one of these states.
+            tags: Includes only members that have all of these tags.
+
+        Raises:
+            PeersterError: INVALID_STATE if the node runs without membership.
+
+        Example:
+            workers = node.members(state="alive", tags={"role": "worker"})
+        """
+        request = pb.ListMembersRequest(page_size=_MEMBER_PAGE_SIZE, filter=to.member_filter(state, tags))
+        responses = pages(self._rpc.ListMembers, request, self._metadata)
+        return [convert(models.Member, member) for page in responses for member in page.members]
+
+    def watch_members(self, *, timeout: Seconds | None = None, advance_time: bool = True) -> MemberWatch:
+        """Subscribes to the members of the node's cluster.
+
+        The subscription is active when this method returns. The watch yields a snapshot and then each change with its
+        reason. It reconnects automatically and then yields a new snapshot.
+
+        Args:
+            timeout: Maximum time to wait for each change, in seconds. The default is the same as for ``watch``.
+            advance_time: If true, an emulated network runs while the watch waits, and ``timeout`` is virtual time.
+                If false, or while the node is down, ``timeout`` is real time.
+
+        Raises:
+            PeersterError: INVALID_STATE if the node runs without membership.
+
+        Example:
+            with node.watch_members() as watch:
+                for update in watch:
+                    if isinstance(update, MemberChange):
+                        print(update.member.name, update.reason)
+        """
+        timeout = self.default_timeout if timeout is None else timeout
+        return MemberWatch(self._name or self.address, self._rpc, self._metadata, timeout, advance_time)._open()
+
+    def join(self, *seeds: Node | str, timeout: Seconds | None = None) -> list[str]:
+        """Joins the node to a cluster through any of its members, and waits until one of them has responded.
+
+        Args:
+            *seeds: Nodes, or their gossip addresses as ``host:port``.
+            timeout: Maximum time to wait, in seconds. Defaults to 10 seconds or three times the failure detection
+                time, whichever is longer.
+
+        Returns:
+            The addresses that have responded.
+
+        Raises:
+            PeersterError: INVALID_STATE if either side runs without membership; INVALID_ADDRESS; NAME_IN_USE if a live
+                member has this node's name; TIMED_OUT, after which the node keeps trying in the background.
+        """
+        addresses = [_peer_address(seed) for seed in seeds]
+        request = pb.JoinRequest(addresses=addresses, timeout=None if timeout is None else to.duration(timeout))
+        return list((self._call(self._rpc.Join, request, timeout=None)).reached_addresses)
+
+    def update_tags(
+        self, tags: Mapping[str, str] | None = None, *, remove: str | Iterable[str] = ()
+    ) -> dict[str, str]:
+        """Sets and removes tags of the node in one step. Other tags keep their values.
+
+        Args:
+            tags: Tags to add or overwrite.
+            remove: Key or keys of the tags to remove.
+
+        Returns:
+            All tags of the node after the update.
+
+        Raises:
+            PeersterError: INVALID_STATE if the node runs without membership; INVALID_REQUEST if a tag is malformed or
+                the tags would exceed 512 bytes.
+
+        Example:
+            node.update_tags({"role": "worker"}, remove="draining")
+        """
+        request = pb.UpdateTagsRequest(tags=tags, remove_keys=[remove] if isinstance(remove, str) else remove)
+        return dict((self._call(self._rpc.UpdateTags, request)).tags)
 
     def routes(self) -> list[models.Route]:
         """Returns the routing table. The node learns routes from incoming packets and from route discovery."""

@@ -1,24 +1,30 @@
 # Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
-"""A message stream that survives lost connections and node restarts.
+"""Streams of messages and of cluster members that survive lost connections and node restarts.
 
-A watch is subscribed, reconnecting or closed. After a transient error, it resubscribes from its last resume token with
-exponential backoff. ``ResumeState`` tracks the token and removes duplicates.
+A watch is subscribed, reconnecting or closed. After a transient error, it resubscribes with exponential backoff. A
+message watch continues from its last resume token, which ``ResumeState`` tracks. A member watch starts with a snapshot.
 """
 
 from __future__ import annotations
 
+from abc import abstractmethod
+from collections import deque
 from collections.abc import Iterator
 from types import TracebackType
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration
 from peerster._responses import convert
-from peerster._resume import ResumeState
-from peerster.sync._channel import CALL_TIMEOUT_SECONDS, Metadata, Stream, call
+from peerster._resume import Backoff, ResumeState
+from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Stream, call
 from peerster.sync._grpc import NodeStub, sleep
 from peerster.errors import PeersterError, timed_out
-from peerster.models import Message
+from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2 as pb
+
+if TYPE_CHECKING:
+    from peerster.sync._grpc import UnaryStreamMultiCallable
 
 DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
 """Virtual time for which an emulated network runs while a watch without a timeout waits for a message."""
@@ -29,8 +35,118 @@ RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
 EXPLAIN_TIMEOUT_SECONDS = 1.0
 """Timeout for the call that fetches the explanation after a wait has timed out."""
 
+_Item = TypeVar("_Item")
+_Response = TypeVar("_Response")
+_Self = TypeVar("_Self", bound="_ReconnectingWatch[Any, Any]")
 
-class Watch(Iterator[Message]):
+
+class _ReconnectingWatch(Iterator[_Item], Generic[_Item, _Response]):
+    """The iteration, timeouts and reconnection that all watches have in common."""
+
+    def __init__(
+        self, target: str, stub: NodeStub, metadata: Metadata, timeout: Seconds | None, advance_time: bool
+    ) -> None:
+        self._target = target
+        self._rpc = stub
+        self._metadata = metadata
+        self._timeout = timeout
+        self._advance_time = advance_time
+        self._virtual = False
+        self._responses: Stream[_Response] | None = None
+        self._subscribed = False
+        self._closed = False
+        self._backoff = Backoff()
+        self._buffer: deque[_Item] = deque()
+
+    def _open(self: _Self) -> _Self:
+        """Waits until the subscription is active."""
+        try:
+            self._subscribe(Deadline(CALL_TIMEOUT_SECONDS))
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def __repr__(self) -> str:
+        state = "closed" if self._closed else "subscribed" if self._subscribed else "reconnecting"
+        return f"<{type(self).__name__} node={self._target!r} {state}>"
+
+    def __enter__(self: _Self) -> _Self:
+        return self
+
+    def __exit__(
+        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        self.close()
+
+    def __next__(self) -> _Item:
+        deadline = Deadline(self._timeout)
+        while not self._buffer:
+            # While subscribed to an emulated node, the server enforces the timeout in virtual time.
+            is_virtual_wait = self._virtual and self._subscribed
+            self._read(Deadline(None) if is_virtual_wait else deadline)
+        self._backoff.reset()
+        return self._buffer.popleft()
+
+    def close(self) -> None:
+        """Cancels the subscription and ends the iteration. The synchronous client allows calls from another thread."""
+        self._closed = True
+        if self._responses is not None:
+            self._responses.close()
+
+    @abstractmethod
+    def _subscribe(self, deadline: Deadline) -> None:
+        """Replaces the current stream, if any, with a new subscription."""
+
+    @abstractmethod
+    def _advance(self, timeout: Seconds) -> None:
+        """Runs the emulated network until the stream has an item to deliver, or raises TIMED_OUT."""
+
+    @abstractmethod
+    def _receive(self, responses: Stream[_Response], deadline: Deadline) -> None:
+        """Reads one response and adds its items to the buffer."""
+
+    def _read(self, deadline: Deadline) -> None:
+        """Reads one response, or makes one attempt to reconnect."""
+        try:
+            if self._responses is None or not self._subscribed:
+                self._resubscribe(deadline)
+                return
+            if self._virtual:
+                self._advance(DEFAULT_VIRTUAL_TIMEOUT_SECONDS if self._timeout is None else self._timeout)
+            self._receive(self._responses, deadline)
+            return
+        except (PeersterError, StopIteration) as error:
+            if self._closed:
+                raise StopIteration from None
+            if isinstance(error, PeersterError) and not error.is_transient:
+                raise
+        self._subscribed = False
+        sleep(deadline.clamp(self._backoff.next_delay()))
+
+    def _resubscribe(self, deadline: Deadline) -> None:
+        """Makes one attempt to subscribe. The caller retries if the watch is still not subscribed."""
+        try:
+            self._subscribe(Deadline(deadline.clamp(RESUBSCRIBE_TIMEOUT_SECONDS)))
+        except PeersterError as error:
+            if error.reason != "TIMED_OUT":
+                raise
+            if deadline.remaining() == 0:
+                raise timed_out(deadline) from None
+
+    def _replace_stream(
+        self, method: UnaryStreamMultiCallable[In, _Response], request: In, deadline: Deadline
+    ) -> _Response:
+        """Closes the current stream, if any, opens a new stream and returns its first response."""
+        if self._responses is not None:
+            self._responses.close()
+        responses = self._responses = Stream.open(method, request, self._metadata)
+        if self._closed:  # Another thread closed the watch before this stream was assigned.
+            responses.close()
+        return responses.read(deadline)
+
+
+class Watch(_ReconnectingWatch[Message, pb.WatchRumorsResponse]):
     """An iterator over messages, returned by ``Node.watch`` and ``Network.watch``.
 
     If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. In a network, the
@@ -49,85 +165,15 @@ class Watch(Iterator[Message]):
         timeout: Seconds | None,
         advance_time: bool,
     ) -> None:
-        self._target = target
-        self._rpc = stub
-        self._metadata = metadata
+        super().__init__(target, stub, metadata, timeout, advance_time)
         self._resume = resume
-        self._timeout = timeout
-        self._advance_time = advance_time
-        self._virtual = False
         self._is_on_sockets = False  # Whether the node belongs to a network that runs in real time.
-        self._responses: Stream[pb.WatchRumorsResponse] | None = None
-        self._subscribed = False
-        self._closed = False
-        self._buffer: list[pb.NodeMessage] = []
 
-    @classmethod
-    def _open(
-        cls,
-        target: str,
-        stub: NodeStub,
-        metadata: Metadata,
-        resume: ResumeState,
-        timeout: Seconds | None,
-        advance_time: bool,
-    ) -> Watch:
-        """Creates a watch and waits until the subscription is active."""
-        watch = cls(target, stub, metadata, resume, timeout, advance_time)
-        try:
-            watch._subscribe(Deadline(CALL_TIMEOUT_SECONDS))
-        except BaseException:
-            watch.close()
-            raise
-        return watch
+    def _receive(self, responses: Stream[pb.WatchRumorsResponse], deadline: Deadline) -> None:
+        messages = self._resume.read(self._read_response(responses, deadline))
+        self._buffer.extend(convert(Message, message) for message in messages)
 
-    def __repr__(self) -> str:
-        state = "closed" if self._closed else "subscribed" if self._subscribed else "reconnecting"
-        return f"<Watch node={self._target!r} {state}>"
-
-    def __enter__(self) -> Watch:
-        return self
-
-    def __exit__(
-        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
-        self.close()
-
-    def __next__(self) -> Message:
-        deadline = Deadline(self._timeout)
-        while not self._buffer:
-            # While subscribed to an emulated node, the server enforces the timeout in virtual time.
-            is_virtual_wait = self._virtual and self._subscribed
-            self._buffer = (self._read(Deadline(None) if is_virtual_wait else deadline))[::-1]
-        return convert(Message, self._buffer.pop())
-
-    def close(self) -> None:
-        """Cancels the subscription and ends the iteration. The synchronous client allows calls from another thread."""
-        self._closed = True
-        if self._responses is not None:
-            self._responses.close()
-
-    def _read(self, deadline: Deadline) -> list[pb.NodeMessage]:
-        """Returns the new messages in the next response, or an empty list while reconnecting."""
-        try:
-            if self._responses is None or not self._subscribed:
-                self._resubscribe(deadline)
-                return []
-            if self._virtual:
-                self._advance_until_message()
-            return self._resume.read(self._read_response(self._responses, deadline))
-        except (PeersterError, StopIteration) as error:
-            if self._closed:
-                raise StopIteration from None
-            if isinstance(error, PeersterError) and not error.is_transient:
-                raise
-        self._subscribed = False
-        sleep(deadline.clamp(self._resume.next_backoff()))
-        return []
-
-    def _advance_until_message(self) -> None:
-        """Runs the emulated network until the stream has a message to deliver."""
-        timeout = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if self._timeout is None else self._timeout
+    def _advance(self, timeout: Seconds) -> None:
         start = self._resume.request
         request = pb.ListMessagesRequest(
             page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(timeout)
@@ -160,24 +206,8 @@ class Watch(Iterator[Message]):
             raise timed_out(deadline) from None
         raise timed_out(deadline, page.explanation)
 
-    def _resubscribe(self, deadline: Deadline) -> None:
-        """Makes one attempt to subscribe. The caller retries if the watch is still not subscribed."""
-        try:
-            self._subscribe(Deadline(deadline.clamp(RESUBSCRIBE_TIMEOUT_SECONDS)))
-        except PeersterError as error:
-            if error.reason != "TIMED_OUT":
-                raise
-            if deadline.remaining() == 0:
-                raise timed_out(deadline) from None
-
     def _subscribe(self, deadline: Deadline) -> None:
-        """Replaces the current stream, if any, with a new subscription."""
-        if self._responses is not None:
-            self._responses.close()
-        responses = self._responses = Stream.open(self._rpc.WatchRumors, self._resume.request, self._metadata)
-        if self._closed:  # Another thread closed the watch before this stream was assigned.
-            responses.close()
-        first = responses.read(deadline)
+        first = self._replace_stream(self._rpc.WatchRumors, self._resume.request, deadline)
         self._virtual = first.subscribed.virtual_time and self._advance_time
         self._is_on_sockets = not first.subscribed.virtual_time and "peerster-node" in dict(self._metadata)
         self._resume.begin(first.subscribed.log_reset, self._initial_vector())
@@ -190,3 +220,37 @@ class Watch(Iterator[Message]):
         return list(
             (call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest(), self._metadata)).version_vector
         )
+
+
+class MemberWatch(_ReconnectingWatch[MemberSnapshot | MemberChange, pb.WatchMembersResponse]):
+    """An iterator over the members of a cluster, returned by ``Node.watch_members``.
+
+    The first item is a ``MemberSnapshot``, and each later change is a ``MemberChange``. After a reconnection, or if the
+    reader falls too far behind, the watch yields a new snapshot that replaces all earlier items.
+
+    If nothing changes within the timeout, iteration raises PeersterError with reason TIMED_OUT, and the watch remains
+    usable. Call ``close``, or use the watch as a context manager, to cancel the subscription.
+    """
+
+    _revision = ""
+
+    def _subscribe(self, deadline: Deadline) -> None:
+        first = self._replace_stream(self._rpc.WatchMembers, pb.WatchMembersRequest(), deadline)
+        self._virtual = first.virtual_time and self._advance_time
+        self._accept(first)
+        self._subscribed = True
+
+    def _advance(self, timeout: Seconds) -> None:
+        request = pb.ListMembersRequest(page_size=1, revision=self._revision, wait_timeout=duration(timeout))
+        if (call(self._rpc.ListMembers, request, self._metadata, None)).revision == self._revision:
+            raise timed_out(Deadline(timeout))
+
+    def _receive(self, responses: Stream[pb.WatchMembersResponse], deadline: Deadline) -> None:
+        self._accept(responses.read(deadline))
+
+    def _accept(self, response: pb.WatchMembersResponse) -> None:
+        self._revision = response.revision
+        if response.HasField("snapshot"):
+            self._buffer.append(convert(MemberSnapshot, response.snapshot))
+        elif response.HasField("change"):
+            self._buffer.append(convert(MemberChange, response.change))

@@ -192,6 +192,86 @@ PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
 """There is not enough traffic to decide. For example, no rumor has been sent to the peer and no packet has arrived."""
 global___PeerReachability = PeerReachability
 
+class _MemberState:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _MemberStateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_MemberState.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    MEMBER_STATE_UNSPECIFIED: _MemberState.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    MEMBER_STATE_ALIVE: _MemberState.ValueType  # 1
+    """A path of working links connects the node to the member."""
+    MEMBER_STATE_FAILED: _MemberState.ValueType  # 2
+    """No path of working links connects the node to the member. The member may have crashed, or may be running on the
+    other side of a partition.
+    """
+    MEMBER_STATE_LEFT: _MemberState.ValueType  # 3
+    """The member announced that it is leaving the cluster."""
+
+class MemberState(_MemberState, metaclass=_MemberStateEnumTypeWrapper):
+    """The state of a cluster member, as seen by one node."""
+
+MEMBER_STATE_UNSPECIFIED: MemberState.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+MEMBER_STATE_ALIVE: MemberState.ValueType  # 1
+"""A path of working links connects the node to the member."""
+MEMBER_STATE_FAILED: MemberState.ValueType  # 2
+"""No path of working links connects the node to the member. The member may have crashed, or may be running on the
+other side of a partition.
+"""
+MEMBER_STATE_LEFT: MemberState.ValueType  # 3
+"""The member announced that it is leaving the cluster."""
+global___MemberState = MemberState
+
+class _MemberChangeReason:
+    ValueType = typing.NewType("ValueType", builtins.int)
+    V: typing_extensions.TypeAlias = ValueType
+
+class _MemberChangeReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_MemberChangeReason.ValueType], builtins.type):
+    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+    MEMBER_CHANGE_REASON_UNSPECIFIED: _MemberChangeReason.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    MEMBER_CHANGE_REASON_JOINED: _MemberChangeReason.ValueType  # 1
+    """The node learned of a new member."""
+    MEMBER_CHANGE_REASON_RECOVERED: _MemberChangeReason.ValueType  # 2
+    """A failed member became reachable again without a restart."""
+    MEMBER_CHANGE_REASON_RESTARTED: _MemberChangeReason.ValueType  # 3
+    """The member is running with a new epoch."""
+    MEMBER_CHANGE_REASON_UPDATED: _MemberChangeReason.ValueType  # 4
+    """The member's tags or address changed. Its state is the same as before."""
+    MEMBER_CHANGE_REASON_UNREACHABLE: _MemberChangeReason.ValueType  # 5
+    """The member failed because no path of working links leads to it any more."""
+    MEMBER_CHANGE_REASON_LEFT: _MemberChangeReason.ValueType  # 6
+    """The member shut down gracefully."""
+    MEMBER_CHANGE_REASON_NAME_CONFLICT: _MemberChangeReason.ValueType  # 7
+    """The member left because another member with the same name had started earlier."""
+    MEMBER_CHANGE_REASON_FORGOTTEN: _MemberChangeReason.ValueType  # 8
+    """The node removed a failed or departed member from its list. ListMembers no longer returns the member."""
+
+class MemberChangeReason(_MemberChangeReason, metaclass=_MemberChangeReasonEnumTypeWrapper):
+    """The reason for a change to a cluster member."""
+
+MEMBER_CHANGE_REASON_UNSPECIFIED: MemberChangeReason.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+MEMBER_CHANGE_REASON_JOINED: MemberChangeReason.ValueType  # 1
+"""The node learned of a new member."""
+MEMBER_CHANGE_REASON_RECOVERED: MemberChangeReason.ValueType  # 2
+"""A failed member became reachable again without a restart."""
+MEMBER_CHANGE_REASON_RESTARTED: MemberChangeReason.ValueType  # 3
+"""The member is running with a new epoch."""
+MEMBER_CHANGE_REASON_UPDATED: MemberChangeReason.ValueType  # 4
+"""The member's tags or address changed. Its state is the same as before."""
+MEMBER_CHANGE_REASON_UNREACHABLE: MemberChangeReason.ValueType  # 5
+"""The member failed because no path of working links leads to it any more."""
+MEMBER_CHANGE_REASON_LEFT: MemberChangeReason.ValueType  # 6
+"""The member shut down gracefully."""
+MEMBER_CHANGE_REASON_NAME_CONFLICT: MemberChangeReason.ValueType  # 7
+"""The member left because another member with the same name had started earlier."""
+MEMBER_CHANGE_REASON_FORGOTTEN: MemberChangeReason.ValueType  # 8
+"""The node removed a failed or departed member from its list. ListMembers no longer returns the member."""
+global___MemberChangeReason = MemberChangeReason
+
 class _SearchEndReason:
     ValueType = typing.NewType("ValueType", builtins.int)
     V: typing_extensions.TypeAlias = ValueType
@@ -286,7 +366,9 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     EVENT_KIND_GAP: _EventKind.ValueType  # 24
     """The node skipped rumors of `origin`. `gap` contains the IDs and the reason."""
     EVENT_KIND_MEMBER: _EventKind.ValueType  # 25
-    """A member of the cluster changed."""
+    """A member of the cluster changed. `origin` and `epoch` identify the member, `text` is its address, and `reason` is a
+    MemberChangeReason in lowercase, for example `name-conflict`. WatchMembers provides the complete member.
+    """
     EVENT_KIND_JOIN_REFUSED: _EventKind.ValueType  # 26
     """The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
     of the node that refused it.
@@ -351,7 +433,9 @@ the node gives up on a private message.
 EVENT_KIND_GAP: EventKind.ValueType  # 24
 """The node skipped rumors of `origin`. `gap` contains the IDs and the reason."""
 EVENT_KIND_MEMBER: EventKind.ValueType  # 25
-"""A member of the cluster changed."""
+"""A member of the cluster changed. `origin` and `epoch` identify the member, `text` is its address, and `reason` is a
+MemberChangeReason in lowercase, for example `name-conflict`. WatchMembers provides the complete member.
+"""
 EVENT_KIND_JOIN_REFUSED: EventKind.ValueType  # 26
 """The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
 of the node that refused it.
@@ -694,6 +778,8 @@ class Node(google.protobuf.message.Message):
     SIGNING_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
     STALLS_FIELD_NUMBER: builtins.int
+    MEMBERSHIP_FIELD_NUMBER: builtins.int
+    ENCRYPTED_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
     incarnation: builtins.str
@@ -720,6 +806,8 @@ class Node(google.protobuf.message.Message):
     """
     cluster: builtins.str
     """The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course."""
+    encrypted: builtins.bool
+    """True if the node encrypts and authenticates its gossip traffic with a cluster key."""
     @property
     def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Setting]:
         """The effective values of all protocol settings."""
@@ -746,6 +834,10 @@ class Node(google.protobuf.message.Message):
         is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
         """
 
+    @property
+    def membership(self) -> global___MembershipSummary:
+        """A summary of the node's view of its cluster. Unset if the node runs without membership."""
+
     def __init__(
         self,
         *,
@@ -764,11 +856,69 @@ class Node(google.protobuf.message.Message):
         signing: global___Signing | None = ...,
         cluster: builtins.str = ...,
         stalls: collections.abc.Iterable[global___ReplicationStall] | None = ...,
+        membership: global___MembershipSummary | None = ...,
+        encrypted: builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["counters", b"counters", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["counters", b"counters", "membership", b"membership", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
+
+@typing.final
+class MembershipSummary(google.protobuf.message.Message):
+    """A summary of a node's view of its cluster. The member counts include the node itself."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing.final
+    class TagsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    JOINED_FIELD_NUMBER: builtins.int
+    ALIVE_COUNT_FIELD_NUMBER: builtins.int
+    FAILED_COUNT_FIELD_NUMBER: builtins.int
+    LEFT_COUNT_FIELD_NUMBER: builtins.int
+    NEIGHBOR_COUNT_FIELD_NUMBER: builtins.int
+    TAGS_FIELD_NUMBER: builtins.int
+    joined: builtins.bool
+    """True if the node has reached a seed or needs none, for example because it is a seed itself."""
+    alive_count: builtins.int
+    """The number of members that are alive."""
+    failed_count: builtins.int
+    """The number of members that have failed and have not been forgotten yet."""
+    left_count: builtins.int
+    """The number of members that have left and have not been forgotten yet."""
+    neighbor_count: builtins.int
+    """The number of members to which the node has a working link."""
+    @property
+    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """The node's own tags."""
+
+    def __init__(
+        self,
+        *,
+        joined: builtins.bool = ...,
+        alive_count: builtins.int = ...,
+        failed_count: builtins.int = ...,
+        left_count: builtins.int = ...,
+        neighbor_count: builtins.int = ...,
+        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["alive_count", b"alive_count", "failed_count", b"failed_count", "joined", b"joined", "left_count", b"left_count", "neighbor_count", b"neighbor_count", "tags", b"tags"]) -> None: ...
+
+global___MembershipSummary = MembershipSummary
 
 @typing.final
 class ReplicationStall(google.protobuf.message.Message):
@@ -1481,6 +1631,437 @@ class Peer(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]) -> None: ...
 
 global___Peer = Peer
+
+@typing.final
+class Member(google.protobuf.message.Message):
+    """A member of a cluster, as seen by one node."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing.final
+    class TagsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    NAME_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
+    ADDRESS_FIELD_NUMBER: builtins.int
+    STATE_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    CHANGE_TIME_FIELD_NUMBER: builtins.int
+    TAGS_FIELD_NUMBER: builtins.int
+    NEIGHBORS_FIELD_NUMBER: builtins.int
+    LOCAL_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """The name of the member. A list contains each name at most once."""
+    epoch: builtins.str
+    """The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`)."""
+    address: builtins.str
+    """The member's gossip address, as `ip:port`. On an emulated network, this is the member's name."""
+    state: global___MemberState.ValueType
+    """The current state of the member."""
+    reason: global___MemberChangeReason.ValueType
+    """The reason for the last change of the member's state or epoch. An update of its tags does not change this field."""
+    local: builtins.bool
+    """True if the member is the node that serves the call."""
+    @property
+    def change_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The time at which this node saw the last change of the member's state or epoch."""
+
+    @property
+    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """The member's tags, for example `role: worker`."""
+
+    @property
+    def neighbors(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The names of the members to which this member has a link, in ascending order. Empty unless the member is alive.
+        WatchMembers does not report changes that affect only this field.
+        """
+
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+        epoch: builtins.str = ...,
+        address: builtins.str = ...,
+        state: global___MemberState.ValueType = ...,
+        reason: global___MemberChangeReason.ValueType = ...,
+        change_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        neighbors: collections.abc.Iterable[builtins.str] | None = ...,
+        local: builtins.bool = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["change_time", b"change_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["address", b"address", "change_time", b"change_time", "epoch", b"epoch", "local", b"local", "name", b"name", "neighbors", b"neighbors", "reason", b"reason", "state", b"state", "tags", b"tags"]) -> None: ...
+
+global___Member = Member
+
+@typing.final
+class MemberFilter(google.protobuf.message.Message):
+    """Criteria for selecting members. A member must match every field that is set."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing.final
+    class TagsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    STATES_FIELD_NUMBER: builtins.int
+    TAGS_FIELD_NUMBER: builtins.int
+    @property
+    def states(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[global___MemberState.ValueType]:
+        """Optional. Matches only members that are in one of these states."""
+
+    @property
+    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """Optional. Matches only members that have all of these tags, with exactly these values."""
+
+    def __init__(
+        self,
+        *,
+        states: collections.abc.Iterable[global___MemberState.ValueType] | None = ...,
+        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["states", b"states", "tags", b"tags"]) -> None: ...
+
+global___MemberFilter = MemberFilter
+
+@typing.final
+class ListMembersRequest(google.protobuf.message.Message):
+    """Request message for NodeService.ListMembers."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    PAGE_SIZE_FIELD_NUMBER: builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    FILTER_FIELD_NUMBER: builtins.int
+    REVISION_FIELD_NUMBER: builtins.int
+    WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
+    page_size: builtins.int
+    """Optional. The maximum number of members to return. The default is 1,000, and values above 10,000 are reduced to
+    10,000.
+    """
+    page_token: builtins.str
+    """Optional. The `next_page_token` from a previous ListMembers response. If empty, the first page is returned."""
+    revision: builtins.str
+    """Optional. The `revision` from an earlier ListMembers or WatchMembers response. Required if `wait_timeout` is set."""
+    @property
+    def filter(self) -> global___MemberFilter:
+        """Optional. The criteria that members must match. If unset, all members are returned."""
+
+    @property
+    def wait_timeout(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The maximum time to wait until the node's revision differs from `revision` (long polling). A change to
+        any member ends the wait, regardless of the filter. If the timeout expires, the call returns the unchanged list. On
+        an emulated network, the timeout is in virtual time, which advances while the call waits.
+        """
+
+    def __init__(
+        self,
+        *,
+        page_size: builtins.int = ...,
+        page_token: builtins.str = ...,
+        filter: global___MemberFilter | None = ...,
+        revision: builtins.str = ...,
+        wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["filter", b"filter", "page_size", b"page_size", "page_token", b"page_token", "revision", b"revision", "wait_timeout", b"wait_timeout"]) -> None: ...
+
+global___ListMembersRequest = ListMembersRequest
+
+@typing.final
+class ListMembersResponse(google.protobuf.message.Message):
+    """Response message for NodeService.ListMembers."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    MEMBERS_FIELD_NUMBER: builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
+    REVISION_FIELD_NUMBER: builtins.int
+    next_page_token: builtins.str
+    """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
+    revision: builtins.str
+    """An opaque token that changes with every change that WatchMembers reports."""
+    @property
+    def members(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Member]:
+        """The matching members, ordered by name."""
+
+    def __init__(
+        self,
+        *,
+        members: collections.abc.Iterable[global___Member] | None = ...,
+        next_page_token: builtins.str = ...,
+        revision: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["members", b"members", "next_page_token", b"next_page_token", "revision", b"revision"]) -> None: ...
+
+global___ListMembersResponse = ListMembersResponse
+
+@typing.final
+class WatchMembersRequest(google.protobuf.message.Message):
+    """Request message for NodeService.WatchMembers."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___WatchMembersRequest = WatchMembersRequest
+
+@typing.final
+class WatchMembersResponse(google.protobuf.message.Message):
+    """Response message for NodeService.WatchMembers."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    SNAPSHOT_FIELD_NUMBER: builtins.int
+    CHANGE_FIELD_NUMBER: builtins.int
+    REVISION_FIELD_NUMBER: builtins.int
+    VIRTUAL_TIME_FIELD_NUMBER: builtins.int
+    revision: builtins.str
+    """The node's revision after this response (see `ListMembersResponse.revision`)."""
+    virtual_time: builtins.bool
+    """True if the node runs in an emulated network (see `Subscribed.virtual_time`)."""
+    @property
+    def snapshot(self) -> global___MemberSnapshot:
+        """The complete list of members, which replaces everything that the client has received before. This is always the
+        first response.
+        """
+
+    @property
+    def change(self) -> global___MemberChange:
+        """A change to one member."""
+
+    def __init__(
+        self,
+        *,
+        snapshot: global___MemberSnapshot | None = ...,
+        change: global___MemberChange | None = ...,
+        revision: builtins.str = ...,
+        virtual_time: builtins.bool = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["change", b"change", "event", b"event", "snapshot", b"snapshot"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["change", b"change", "event", b"event", "revision", b"revision", "snapshot", b"snapshot", "virtual_time", b"virtual_time"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["snapshot", "change"] | None: ...
+
+global___WatchMembersResponse = WatchMembersResponse
+
+@typing.final
+class MemberSnapshot(google.protobuf.message.Message):
+    """The members of a cluster at one point in time."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    MEMBERS_FIELD_NUMBER: builtins.int
+    MISSED_CHANGE_COUNT_FIELD_NUMBER: builtins.int
+    missed_change_count: builtins.int
+    """The number of changes that this snapshot replaces because the client was reading too slowly. Always 0 in the first
+    snapshot of a stream.
+    """
+    @property
+    def members(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Member]:
+        """All members, ordered by name."""
+
+    def __init__(
+        self,
+        *,
+        members: collections.abc.Iterable[global___Member] | None = ...,
+        missed_change_count: builtins.int = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["members", b"members", "missed_change_count", b"missed_change_count"]) -> None: ...
+
+global___MemberSnapshot = MemberSnapshot
+
+@typing.final
+class MemberChange(google.protobuf.message.Message):
+    """A change to one member of a cluster."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    MEMBER_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    TIME_FIELD_NUMBER: builtins.int
+    reason: global___MemberChangeReason.ValueType
+    """The reason for this change."""
+    @property
+    def member(self) -> global___Member:
+        """The member after the change. If the reason is MEMBER_CHANGE_REASON_FORGOTTEN, this is the removed member."""
+
+    @property
+    def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The time at which the node saw this change."""
+
+    def __init__(
+        self,
+        *,
+        member: global___Member | None = ...,
+        reason: global___MemberChangeReason.ValueType = ...,
+        time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["member", b"member", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["member", b"member", "reason", b"reason", "time", b"time"]) -> None: ...
+
+global___MemberChange = MemberChange
+
+@typing.final
+class JoinRequest(google.protobuf.message.Message):
+    """Request message for NodeService.Join."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    ADDRESSES_FIELD_NUMBER: builtins.int
+    TIMEOUT_FIELD_NUMBER: builtins.int
+    @property
+    def addresses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Required. The gossip addresses of 1 to 64 members, as `host:port` or `[ipv6]:port`. A host name stands for all of
+        its addresses. In a testbed network, a node's name also serves as an address.
+        """
+
+    @property
+    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+        """Optional. The maximum time to wait for a response. The default is 10 seconds or three times the failure detection
+        time, whichever is longer. On an emulated network, the timeout is in virtual time, which advances while the call
+        waits.
+        """
+
+    def __init__(
+        self,
+        *,
+        addresses: collections.abc.Iterable[builtins.str] | None = ...,
+        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["addresses", b"addresses", "timeout", b"timeout"]) -> None: ...
+
+global___JoinRequest = JoinRequest
+
+@typing.final
+class JoinResponse(google.protobuf.message.Message):
+    """Response message for NodeService.Join."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    REACHED_ADDRESSES_FIELD_NUMBER: builtins.int
+    @property
+    def reached_addresses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The addresses that the node had reached when the call returned, with host names resolved. Empty only if all
+        addresses belong to this node, so every node of a cluster can be given the same request.
+        """
+
+    def __init__(
+        self,
+        *,
+        reached_addresses: collections.abc.Iterable[builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["reached_addresses", b"reached_addresses"]) -> None: ...
+
+global___JoinResponse = JoinResponse
+
+@typing.final
+class UpdateTagsRequest(google.protobuf.message.Message):
+    """Request message for NodeService.UpdateTags."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing.final
+    class TagsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    TAGS_FIELD_NUMBER: builtins.int
+    REMOVE_KEYS_FIELD_NUMBER: builtins.int
+    @property
+    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """Optional. The tags to add or overwrite. A key consists of ASCII letters, digits, `.`, `_`, `-` and `/`, and starts
+        with a letter or digit. A value is any text without control characters, and may be empty. All tags of a node must
+        fit in 512 bytes, where each tag counts as its key, its value and two more bytes.
+        """
+
+    @property
+    def remove_keys(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Optional. The keys of the tags to remove. Keys that the node does not have are ignored."""
+
+    def __init__(
+        self,
+        *,
+        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        remove_keys: collections.abc.Iterable[builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["remove_keys", b"remove_keys", "tags", b"tags"]) -> None: ...
+
+global___UpdateTagsRequest = UpdateTagsRequest
+
+@typing.final
+class UpdateTagsResponse(google.protobuf.message.Message):
+    """Response message for NodeService.UpdateTags."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    @typing.final
+    class TagsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+
+    TAGS_FIELD_NUMBER: builtins.int
+    @property
+    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """All tags of the node after the update."""
+
+    def __init__(
+        self,
+        *,
+        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["tags", b"tags"]) -> None: ...
+
+global___UpdateTagsResponse = UpdateTagsResponse
 
 @typing.final
 class SearchFilesRequest(google.protobuf.message.Message):

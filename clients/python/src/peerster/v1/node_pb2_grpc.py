@@ -76,6 +76,26 @@ class NodeServiceStub(object):
                 request_serializer=peerster_dot_v1_dot_node__pb2.ListPeersRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.ListPeersResponse.FromString,
                 _registered_method=True)
+        self.ListMembers = channel.unary_unary(
+                '/peerster.v1.NodeService/ListMembers',
+                request_serializer=peerster_dot_v1_dot_node__pb2.ListMembersRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.ListMembersResponse.FromString,
+                _registered_method=True)
+        self.WatchMembers = channel.unary_stream(
+                '/peerster.v1.NodeService/WatchMembers',
+                request_serializer=peerster_dot_v1_dot_node__pb2.WatchMembersRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.WatchMembersResponse.FromString,
+                _registered_method=True)
+        self.Join = channel.unary_unary(
+                '/peerster.v1.NodeService/Join',
+                request_serializer=peerster_dot_v1_dot_node__pb2.JoinRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.JoinResponse.FromString,
+                _registered_method=True)
+        self.UpdateTags = channel.unary_unary(
+                '/peerster.v1.NodeService/UpdateTags',
+                request_serializer=peerster_dot_v1_dot_node__pb2.UpdateTagsRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.UpdateTagsResponse.FromString,
+                _registered_method=True)
         self.SearchFiles = channel.unary_stream(
                 '/peerster.v1.NodeService/SearchFiles',
                 request_serializer=peerster_dot_v1_dot_node__pb2.SearchFilesRequest.SerializeToString,
@@ -298,6 +318,74 @@ class NodeServiceServicer(object):
 
     def ListPeers(self, request, context):
         """Lists the node's configured peers, followed by its discovered peers.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListMembers(self, request, context):
+        """Lists the members of the node's cluster, including the node itself, ordered by name.
+
+        The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+        remain in the list until the `memberExpiry` setting has passed.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+        `revision` is set.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def WatchMembers(self, request, context):
+        """Streams a snapshot of the cluster's members, followed by every change.
+
+        The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+        The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+        sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+        new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - UNAVAILABLE (CLOSED): The node shut down.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Join(self, request, context):
+        """Joins the node to the members at the given addresses, which merges their views of the cluster.
+
+        The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+        addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+        - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+        - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+        - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+        respond. The node keeps trying the addresses in the background.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def UpdateTags(self, request, context):
+        """Sets and removes tags of this node. Tags that the request does not mention keep their values.
+
+        The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+        not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+        tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -533,6 +621,26 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.ListPeers,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.ListPeersRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.ListPeersResponse.SerializeToString,
+            ),
+            'ListMembers': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListMembers,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.ListMembersRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.ListMembersResponse.SerializeToString,
+            ),
+            'WatchMembers': grpc.unary_stream_rpc_method_handler(
+                    servicer.WatchMembers,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.WatchMembersRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.WatchMembersResponse.SerializeToString,
+            ),
+            'Join': grpc.unary_unary_rpc_method_handler(
+                    servicer.Join,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.JoinRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.JoinResponse.SerializeToString,
+            ),
+            'UpdateTags': grpc.unary_unary_rpc_method_handler(
+                    servicer.UpdateTags,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.UpdateTagsRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.UpdateTagsResponse.SerializeToString,
             ),
             'SearchFiles': grpc.unary_stream_rpc_method_handler(
                     servicer.SearchFiles,
@@ -823,6 +931,114 @@ class NodeService(object):
             '/peerster.v1.NodeService/ListPeers',
             peerster_dot_v1_dot_node__pb2.ListPeersRequest.SerializeToString,
             peerster_dot_v1_dot_node__pb2.ListPeersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListMembers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/ListMembers',
+            peerster_dot_v1_dot_node__pb2.ListMembersRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.ListMembersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def WatchMembers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_stream(
+            request,
+            target,
+            '/peerster.v1.NodeService/WatchMembers',
+            peerster_dot_v1_dot_node__pb2.WatchMembersRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.WatchMembersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Join(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/Join',
+            peerster_dot_v1_dot_node__pb2.JoinRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.JoinResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def UpdateTags(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/UpdateTags',
+            peerster_dot_v1_dot_node__pb2.UpdateTagsRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.UpdateTagsResponse.FromString,
             options,
             channel_credentials,
             insecure,

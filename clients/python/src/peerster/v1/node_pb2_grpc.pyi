@@ -202,6 +202,74 @@ class NodeServiceStub:
     ]
     """Lists the node's configured peers, followed by its discovered peers."""
 
+    ListMembers: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.ListMembersRequest,
+        peerster.v1.node_pb2.ListMembersResponse,
+    ]
+    """Lists the members of the node's cluster, including the node itself, ordered by name.
+
+    The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+    remain in the list until the `memberExpiry` setting has passed.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+      `revision` is set.
+    """
+
+    WatchMembers: grpc.UnaryStreamMultiCallable[
+        peerster.v1.node_pb2.WatchMembersRequest,
+        peerster.v1.node_pb2.WatchMembersResponse,
+    ]
+    """Streams a snapshot of the cluster's members, followed by every change.
+
+    The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+    The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+    sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+    new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - UNAVAILABLE (CLOSED): The node shut down.
+    """
+
+    Join: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.JoinRequest,
+        peerster.v1.node_pb2.JoinResponse,
+    ]
+    """Joins the node to the members at the given addresses, which merges their views of the cluster.
+
+    The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+    addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+    - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+    - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+      respond. The node keeps trying the addresses in the background.
+    """
+
+    UpdateTags: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.UpdateTagsRequest,
+        peerster.v1.node_pb2.UpdateTagsResponse,
+    ]
+    """Sets and removes tags of this node. Tags that the request does not mention keep their values.
+
+    The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+    not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+      tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+    """
+
     SearchFiles: grpc.UnaryStreamMultiCallable[
         peerster.v1.node_pb2.SearchFilesRequest,
         peerster.v1.node_pb2.SearchFilesResponse,
@@ -540,6 +608,74 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.ListPeersResponse,
     ]
     """Lists the node's configured peers, followed by its discovered peers."""
+
+    ListMembers: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.ListMembersRequest,
+        peerster.v1.node_pb2.ListMembersResponse,
+    ]
+    """Lists the members of the node's cluster, including the node itself, ordered by name.
+
+    The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+    remain in the list until the `memberExpiry` setting has passed.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+      `revision` is set.
+    """
+
+    WatchMembers: grpc.aio.UnaryStreamMultiCallable[
+        peerster.v1.node_pb2.WatchMembersRequest,
+        peerster.v1.node_pb2.WatchMembersResponse,
+    ]
+    """Streams a snapshot of the cluster's members, followed by every change.
+
+    The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+    The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+    sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+    new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - UNAVAILABLE (CLOSED): The node shut down.
+    """
+
+    Join: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.JoinRequest,
+        peerster.v1.node_pb2.JoinResponse,
+    ]
+    """Joins the node to the members at the given addresses, which merges their views of the cluster.
+
+    The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+    addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+    - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+    - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+    - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+      respond. The node keeps trying the addresses in the background.
+    """
+
+    UpdateTags: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.UpdateTagsRequest,
+        peerster.v1.node_pb2.UpdateTagsResponse,
+    ]
+    """Sets and removes tags of this node. Tags that the request does not mention keep their values.
+
+    The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+    not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+      tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+    """
 
     SearchFiles: grpc.aio.UnaryStreamMultiCallable[
         peerster.v1.node_pb2.SearchFilesRequest,
@@ -895,6 +1031,82 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.ListPeersResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListPeersResponse]]:
         """Lists the node's configured peers, followed by its discovered peers."""
+
+    @abc.abstractmethod
+    def ListMembers(
+        self,
+        request: peerster.v1.node_pb2.ListMembersRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.ListMembersResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListMembersResponse]]:
+        """Lists the members of the node's cluster, including the node itself, ordered by name.
+
+        The result is this node's view, which can lag behind the views of other members. Members that have failed or left
+        remain in the list until the `memberExpiry` setting has passed.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or only one of `wait_timeout` and
+          `revision` is set.
+        """
+
+    @abc.abstractmethod
+    def WatchMembers(
+        self,
+        request: peerster.v1.node_pb2.WatchMembersRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.WatchMembersResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.WatchMembersResponse]]:
+        """Streams a snapshot of the cluster's members, followed by every change.
+
+        The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
+        The node queues up to 1,024 changes for a slow client. If the queue overflows, the node discards the changes and
+        sends a new snapshot with their number in `missed_change_count`. After a disconnect, call the method again to get a
+        new snapshot. The stream does not advance virtual time; use ListMembers with `wait_timeout` for that.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - UNAVAILABLE (CLOSED): The node shut down.
+        """
+
+    @abc.abstractmethod
+    def Join(
+        self,
+        request: peerster.v1.node_pb2.JoinRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.JoinResponse, collections.abc.Awaitable[peerster.v1.node_pb2.JoinResponse]]:
+        """Joins the node to the members at the given addresses, which merges their views of the cluster.
+
+        The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
+        addresses are not persisted, so use `-join` for the seeds that the node needs after a restart.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): This node, or the node at every address, runs without membership.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request has no addresses or more than 64.
+        - INVALID_ARGUMENT (INVALID_ADDRESS): An address is malformed or cannot be resolved, and no other address remains.
+        - ALREADY_EXISTS (NAME_IN_USE): A live member has this node's name. The node stops. Metadata: `address`.
+        - DEADLINE_EXCEEDED (TIMED_OUT): No member responded in time. A node with a different cluster name or key does not
+          respond. The node keeps trying the addresses in the background.
+        """
+
+    @abc.abstractmethod
+    def UpdateTags(
+        self,
+        request: peerster.v1.node_pb2.UpdateTagsRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.UpdateTagsResponse, collections.abc.Awaitable[peerster.v1.node_pb2.UpdateTagsResponse]]:
+        """Sets and removes tags of this node. Tags that the request does not mention keep their values.
+
+        The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
+        not wait for them. Tags are not persisted, so a restarted node has the tags of its `-tag` flags.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
+        - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
+          tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+        """
 
     @abc.abstractmethod
     def SearchFiles(
