@@ -38,6 +38,7 @@ import { drawEpoch, epochOf, joinOrigin, validateClusterNodeName } from './proto
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, GapReason, NodeEvent } from './protocol/events.js';
 import { LIMITS, type LimitName } from './protocol/limits.js';
+import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
 import { memoryLimits } from './protocol/memory-limits.js';
 import {
   addressValidationStatus,
@@ -251,9 +252,11 @@ export class Node {
    * @param bytes Size of the datagram. Pass 0 for all but the first packet of a datagram.
    */
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
+    if (isLinkPacket(packet)) return this.receiveLinkPacket(packet, from);
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
     if (!hasValidEpochs(packet, this.cluster !== undefined)) return this.drop('bad-epoch', from);
+    if (this.membership?.overlay.isStray(from) === true) return this.drop('unsolicited', from);
     this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
@@ -396,6 +399,11 @@ export class Node {
     return this.parts.peers.isValidated(peer);
   }
 
+  /** Returns whether a peer is the other end of a link between members. */
+  isLinked(peer: Peer): boolean {
+    return this.parts.peers.isLinked(peer);
+  }
+
   /** Returns whether a discovered peer has not yet proved that it receives packets at its address. */
   isUnvalidated(peer: Peer): boolean {
     return this.parts.peers.isUnvalidated(peer);
@@ -442,6 +450,7 @@ export class Node {
    */
   addPeer(peer: Peer): PeerInfo | undefined {
     this.catchUp?.join?.onPeerAdded();
+    this.membership?.overlay.wake();
     return this.parts.peers.add(peer);
   }
 
@@ -498,6 +507,7 @@ export class Node {
     if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
     this.replicaTracker?.removePeer(peer);
     this.dissemination?.onPeerRemoved?.(peer, neighbor);
+    this.membership?.overlay.onPeerRemoved(peer);
   }
 
   /**
@@ -555,7 +565,22 @@ export class Node {
     if (cluster === undefined) throw invalidSetting('membership requires a cluster name');
     if (connections === undefined)
       throw new PeersterError('UNSUPPORTED', 'cannot enable membership: this node cannot contact new peers');
-    return new Membership(this.parts, connections, options);
+    return new Membership(this.parts, connections, options, {
+      peers: this.parts.peers,
+      capabilities: this.parts.vector.capabilities,
+      onLinked: (peer) => {
+        this.catchUp?.join?.onPeerAdded();
+        this.antiEntropy?.sendVector(peer);
+      },
+    });
+  }
+
+  private receiveLinkPacket(packet: LinkPacket, from: Peer): void {
+    if (this.cluster === undefined) return this.drop('unknown-kind', from);
+    const reason = validatePacket(packet) ?? this.membership?.overlay.receive(packet, from);
+    if (reason !== undefined) return this.drop(reason, from);
+    const reply = this.membership === undefined ? declineLink(packet) : undefined;
+    if (reply !== undefined) this.parts.send(reply, from);
   }
 
   private createSigner({ name, signing, storage }: NodeOptions): RumorSigner {
@@ -933,7 +958,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
 
   send(outgoing: Packet, to: Peer): boolean {
     const packet = outgoing.kind === 'status' ? this.peers.withName(outgoing, to) : outgoing;
-    const isAllowed = this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
+    const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) (this.gate ?? this.host).send(packet, to);
     if (isAllowed && packet.kind === 'rumor') this.peers.onRumorSent(to);
     return isAllowed;

@@ -34,6 +34,8 @@ import {
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
   FRAGMENT_FORMAT,
+  HANDSHAKE_FORMAT,
+  KEEPALIVE_FORMAT,
   PATH_PROBE_FORMAT,
   type PathProbe,
   PRIVATE_MESSAGE_FORMATS,
@@ -80,12 +82,14 @@ export const PACKET_FIELD_NUMBERS = {
   dataReply: 6,
   searchRequest: 7,
   searchReply: 8,
+  keepalive: 13,
   bundle: 16,
   tree: 17,
   strategyMessage: 20,
   routeRequest: 22,
   routeReply: 23,
   routeAck: 24,
+  handshake: 25,
   fragment: 30,
   pathProbe: 31,
 } as const satisfies Record<WirePacket['kind'], number>;
@@ -177,6 +181,10 @@ function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
       return readTreeStatus(reader);
     case PACKET_FIELD_NUMBERS.strategyMessage:
       return STRATEGY_MESSAGE_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.keepalive:
+      return KEEPALIVE_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.handshake:
+      return HANDSHAKE_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.routeRequest:
       return ROUTE_REQUEST_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.routeReply:
@@ -241,6 +249,10 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
       return writeTreeStatus(packet, target, offset);
     case 'strategyMessage':
       return STRATEGY_MESSAGE_FORMAT.write(packet, target, offset);
+    case 'keepalive':
+      return KEEPALIVE_FORMAT.write(packet, target, offset);
+    case 'handshake':
+      return HANDSHAKE_FORMAT.write(packet, target, offset);
     case 'routeRequest':
       return ROUTE_REQUEST_FORMAT.write(packet, target, offset);
     case 'routeReply':

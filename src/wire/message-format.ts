@@ -2,6 +2,7 @@
 // packet to field numbers and types. Rumors, Status packets and tree packets are far more frequent, so they have
 // handwritten code in codec.ts and status-message.ts.
 
+import { type Handshake, handshake, type Keepalive, keepalive } from '../core/protocol/link-packet.js';
 import {
   type DataBlock,
   type DataReply,
@@ -166,6 +167,13 @@ const optional = <T>(field: Field<T>): Field<T | undefined> => ({
   write: (target, offset, tag, value) => (value === undefined ? offset : field.write(target, offset, tag, value)),
 });
 
+/** Defines a field that is omitted if it has its default value, as proto3 does for fields without presence. */
+const implicit = <T extends number | string>(field: Field<T>): Field<T> => ({
+  ...field,
+  write: (target, offset, tag, value) =>
+    value === 0 || value === '' ? offset : field.write(target, offset, tag, value),
+});
+
 /** Defines a repeated field. */
 const repeated = <T>(field: Field<T>): Field<readonly T[]> => ({
   tags: field.tags,
@@ -213,6 +221,25 @@ export const ROUTE_REQUEST_FORMAT = new MessageFormat<RouteRequest>(routeRequest
 export const ROUTE_REPLY_FORMAT = new MessageFormat<RouteReply>(routeReply(0), { id: uint32(1) });
 
 export const ROUTE_ACK_FORMAT = new MessageFormat<RouteAck>(routeAck(0, 0), { id: uint32(1), outcome: uint32(2) });
+
+export const HANDSHAKE_FORMAT = new MessageFormat<Handshake>(handshake(0, 0, 0), {
+  type: implicit(uint32(1)),
+  stamp: implicit(uint53(2)),
+  echo: implicit(uint53(3)),
+  name: implicit(name(4)),
+  epoch: implicit(name(5)),
+  address: implicit(text(6)),
+  capabilities: implicit(uint32(7)),
+  flags: implicit(uint32(8)),
+  referrals: repeated(text(9)),
+});
+
+export const KEEPALIVE_FORMAT = new MessageFormat<Keepalive>(keepalive(0, 0, 0), {
+  stamp: implicit(uint32(1)),
+  echo: implicit(uint32(2)),
+  hash: implicit(uint32(3)),
+  type: implicit(uint32(4)),
+});
 
 export const FRAGMENT_FORMAT = new MessageFormat<Fragment>(
   { kind: 'fragment', id: 0, index: 0, count: 0, data: EMPTY_BYTES },

@@ -19,6 +19,8 @@ export const COUNTER_LABELS = {
   routeRequest: 'route_request',
   routeReply: 'route_reply',
   routeAck: 'route_ack',
+  handshake: 'handshake',
+  keepalive: 'keepalive',
   fragment: 'fragment',
   pathProbe: 'path_probe',
 } as const satisfies Record<WirePacket['kind'], string>;

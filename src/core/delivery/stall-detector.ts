@@ -175,7 +175,7 @@ export class StallDetector {
 
   private addPeer(peer: Peer): PeerLags | undefined {
     this.lags ??= new Map();
-    if (this.lags.size >= MAX_LAGGING_PEERS && !this.parts.peers.isConfigured(peer)) return undefined;
+    if (this.lags.size >= MAX_LAGGING_PEERS && !this.parts.peers.isChosen(peer)) return undefined;
     const lags = { byOrigin: new Map(), caughtUpAt: Number.NEGATIVE_INFINITY };
     this.lags.set(peer, lags);
     return lags;

@@ -175,7 +175,7 @@ export class UnlistedOrigins {
   /** Deducts `count` comparisons from the applicable budgets if they allow it. Returns whether they did. */
   private spend(count: number, budget: ComparisonBudget, from: Peer): boolean {
     const { peers } = this.parts;
-    const budgets = peers.isConfigured(from)
+    const budgets = peers.isChosen(from)
       ? [budget]
       : [budget, this.renew(this.discoveredBudget, DISCOVERED_BUDGET_FACTOR)];
     const isAllowed =

@@ -250,7 +250,7 @@ export class Tree implements Dissemination, StatusPolicy {
    */
   private recordSubscription({ isWanted, hops }: TreeEntry, origin: Origin, link: TreeLink): void {
     const growth = Math.max(0, origin.slot + 1 - link.subscriptions.length);
-    if (growth === 0 || this.subscriptionCount < MAX_SUBSCRIPTIONS || this.parts.peers.isConfigured(link.peer)) {
+    if (growth === 0 || this.subscriptionCount < MAX_SUBSCRIPTIONS || this.parts.peers.isChosen(link.peer)) {
       this.subscriptionCount += growth;
       link.subscriptions[origin.slot] = isWanted;
     }
@@ -416,7 +416,7 @@ function statusOf(entries: readonly TreeEntry[]): Status {
 /**
  * Maximum number of (neighbor, origin) pairs for which a node records whether the neighbor wants the origin's rumors.
  * Each pair takes 8 bytes. The limit is needed because every discovered peer can ask for every origin. Configured peers
- * are exempt.
+ * and linked members are exempt.
  */
 const MAX_SUBSCRIPTIONS = 2_097_152;
 

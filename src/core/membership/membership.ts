@@ -5,7 +5,7 @@ import { type Member, type MemberState, type Tags, validateTags } from '../proto
 import type { Connections, Peer } from '../protocol/peer.js';
 import type { MembershipContext } from './link-state.js';
 import { MemberTable } from './member-table.js';
-import { Overlay } from './overlay.js';
+import { Overlay, type OverlayHost } from './overlay.js';
 
 /** The initial membership configuration of a node. */
 export interface MembershipOptions {
@@ -19,12 +19,13 @@ export interface MembershipOptions {
 /** One node's view of its cluster. Call the methods that change state as a step of the node, after `advanceTo`. */
 export class Membership {
   private readonly table: MemberTable;
-  private readonly overlay: Overlay;
+  /** This node's links. Only the node itself should use this field. */
+  readonly overlay: Overlay;
 
   /** @throws PeersterError with code INVALID_REQUEST if the tags are invalid. */
-  constructor(context: MembershipContext, connections: Connections, options: MembershipOptions) {
+  constructor(context: MembershipContext, connections: Connections, options: MembershipOptions, host: OverlayHost) {
     this.table = new MemberTable(context, connections, validateTags(options.tags));
-    this.overlay = new Overlay(this.table);
+    this.overlay = new Overlay(context, this.table, host);
     this.table.listener = this.overlay;
     this.overlay.setSeeds(options.seeds, options.isSeed);
   }

@@ -1,29 +1,382 @@
-// The overlay: this node's links to its neighbors.
+// The overlay: this node's links to its neighbors (section J of docs/reference/protocol.md).
+//
+// This file answers handshakes, and keeps the links, the peer list and the member table in step. It relies on:
+//
+//   `Links`               keepalives, probes and timeouts
+//   `Dialer`              the handshakes that this node starts
+//   `NeighborSelection`   which addresses to dial, and when
+//   `findRedundantLink`   which link to close if the node has too many
+//
+// Invariants:
+// - The peer of every link is a validated peer. A peer that is not configured leaves the peer list with its link.
+// - Link packets bypass peer discovery and the amplification limit. Until a sender has echoed a stamp, it causes no
+//   state, and at most one small reply per packet.
 
-import type { LinkState, LinkStateListener } from './link-state.js';
+import { setBounded } from '../collections.js';
+import type { Peers } from '../peers/peers.js';
+import type { Peer } from '../protocol/context.js';
+import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
+import {
+  declineLink,
+  type Handshake,
+  HandshakeFlag,
+  HandshakeType,
+  handshake,
+  type Keepalive,
+  KeepaliveType,
+  type LinkPacket,
+  SHORT_STAMP_RANGE,
+} from '../protocol/link-packet.js';
+import type { MemberRecord, MemberState } from '../protocol/member.js';
+import type { Timer } from '../protocol/timers.js';
+import { type Dial, Dialer } from './dialer.js';
+import type { LinkState, LinkStateListener, MembershipContext } from './link-state.js';
+import { type LinkEnd, Links, type MemberLink } from './links.js';
+import { NeighborSelection } from './neighbor-selection.js';
+import { findRedundantLink } from './shedding.js';
+import { Stamps } from './stamps.js';
+
+/** The parts of the node that the overlay uses. */
+export interface OverlayHost {
+  readonly peers: Peers;
+  /** The capabilities that this node announces. */
+  readonly capabilities: number;
+  /** Called when a link has been established, so that the node can exchange missing rumors with the neighbor. */
+  onLinked(peer: Peer): void;
+}
 
 /** Maintains this node's links. */
-export class Overlay implements LinkStateListener {
-  hasJoined = false;
+export class Overlay implements LinkStateListener, Timer {
+  private readonly stamps: Stamps;
+  private readonly links: Links;
+  private readonly dialer: Dialer;
+  private readonly selection: NeighborSelection;
+  /**
+   * The addresses of members that are no longer neighbors, with the earliest time at which to check whether the address
+   * still runs membership, in milliseconds.
+   */
+  private readonly formerNeighbors = new Map<string, number>();
+  private isJoined = false;
+  private hasHadLink = false;
+  private isLeaving = false;
+  /** Time for which the timer is armed, in milliseconds. */
+  private dueAt = Number.POSITIVE_INFINITY;
+  /** Time at which to close excess links, in milliseconds, or Infinity if there are none. */
+  private shedAt = Number.POSITIVE_INFINITY;
 
-  constructor(private readonly table: LinkState) {}
+  constructor(
+    private readonly context: MembershipContext,
+    private readonly table: LinkState,
+    private readonly host: OverlayHost,
+  ) {
+    this.stamps = new Stamps(context, table.connections);
+    this.links = new Links(context, table, this.stamps, (link, end) => this.onLinkEnded(link, end));
+    this.dialer = new Dialer(context, this.stamps, this);
+    this.selection = new NeighborSelection(context, table, host.peers, this.links, this.dialer);
+    this.wake();
+  }
+
+  // Commands.
+
+  get hasJoined(): boolean {
+    return (this.isJoined ||= this.selection.hasReachedSeed);
+  }
 
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
-    this.hasJoined ||= isSeed || addresses.length === 0;
-    if (addresses.length > 0) this.join(addresses);
+    this.isJoined ||= isSeed || addresses.length === 0;
+    this.selection.setSeeds(addresses);
+    this.selection.healNow();
+    if (addresses.length > 0) this.startChoosing();
   }
 
-  join(_addresses: readonly string[]): void {
-    this.table.update({ choosesNeighbors: true });
+  join(addresses: readonly string[]): void {
+    this.selection.join(addresses);
+    this.startChoosing();
   }
 
-  hasReached(_address: string): boolean {
-    return false;
+  hasReached(address: string): boolean {
+    return this.selection.hasReached(address);
   }
 
-  onMemberChanged(): void {}
+  private startChoosing(): void {
+    if (!this.table.self.choosesNeighbors && !this.isLeaving) this.table.update({ choosesNeighbors: true });
+    this.wake();
+  }
 
-  onLeaving(): void {}
+  // Notifications from the member table and the peer list.
 
-  onLeft(): void {}
+  onMemberChanged(record: MemberRecord, state: MemberState): void {
+    this.selection.onMemberChanged(record, state);
+    if (state === 'alive') this.isJoined = this.hasJoined;
+  }
+
+  onLeaving(): void {
+    this.isLeaving = true;
+    this.dialer.endAll();
+  }
+
+  onLeft(): void {
+    for (const link of this.links.all) this.close(link);
+    this.context.timers.disarm(this);
+  }
+
+  /** Closes the link to a peer that the user or a custom strategy has removed. */
+  onPeerRemoved(peer: Peer): void {
+    const dial = this.dialer.find(peer);
+    if (dial !== undefined && (dial.flags & HandshakeFlag.fixed) !== 0) this.dialer.end(dial);
+    const link = this.links.find(peer);
+    if (link !== undefined) this.close(link);
+  }
+
+  // The timer.
+
+  /** Schedules a review of the links for the current time. */
+  wake(): void {
+    this.dueAt = Math.min(this.dueAt, this.context.now);
+    this.context.timers.armBy(this, this.dueAt);
+  }
+
+  fire(now: number): void {
+    const lateness = now - this.dueAt;
+    this.links.excusePause(lateness);
+    if (lateness > this.context.settings.keepaliveInterval / 2) this.table.onResumed();
+    let next = this.links.poll();
+    if (!this.isLeaving) {
+      this.dialer.expire();
+      next = Math.min(next, this.shed(), this.selection.poll(), this.dialer.poll());
+    }
+    this.dueAt = next;
+    this.context.timers.arm(this, next);
+  }
+
+  /** Closes excess links once the other members have had time to learn of them. Returns the time of the next call. */
+  private shed(): number {
+    const { links, context } = this;
+    const { now, settings } = context;
+    if (links.count <= settings.maxNeighbors) return (this.shedAt = Number.POSITIVE_INFINITY);
+    if (now < this.shedAt) return (this.shedAt = Math.min(this.shedAt, now + SHED_INTERVAL_MS));
+    // While a link is failing, the member table may show paths that no longer exist.
+    while (links.count > settings.maxNeighbors && links.healthyCount === links.count) {
+      const all = [...links.all];
+      const chosen = all.filter(({ isFixed, peer }) => !isFixed && !this.host.peers.isConfigured(peer));
+      const epoch = findRedundantLink(this.table, settings, epochsOf(all), epochsOf(chosen));
+      if (epoch === undefined) break;
+      this.close(links.findByEpoch(epoch) as MemberLink);
+    }
+    return (this.shedAt = now + SHED_INTERVAL_MS);
+  }
+
+  // Packets.
+
+  /** Processes a link packet. Returns the reason if the packet is dropped. */
+  receive(packet: LinkPacket, from: Peer): DropReason | undefined {
+    const isUsed = packet.kind === 'keepalive' ? this.onKeepalive(packet, from) : this.onHandshake(packet, from);
+    return isUsed ? undefined : 'unsolicited';
+  }
+
+  /**
+   * Returns whether a gossip packet comes from a member that is no longer a neighbor, and must not make it a peer again.
+   * The address may since have passed to a node without membership, which reveals itself by its reply to a hello.
+   */
+  isStray(from: Peer): boolean {
+    if (this.formerNeighbors.size === 0 || this.host.peers.has(from)) return false;
+    const { now, outbox } = this.context;
+    const address = this.table.connections.addressOf(from);
+    const checkAt = this.formerNeighbors.get(address);
+    if (checkAt === undefined) return false;
+    if (now >= checkAt) {
+      this.formerNeighbors.set(address, now + RETRY_DELAY_MS);
+      const stamp = this.stamps.offsetFor(from) + this.stamps.tick;
+      outbox.send(handshake(HandshakeType.hello, stamp, stamp), from);
+    }
+    return true;
+  }
+
+  private onKeepalive(packet: Keepalive, from: Peer): boolean {
+    const { peers } = this.host;
+    const link = this.links.find(from);
+    if (link !== undefined) {
+      const isValid = this.links.receive(link, packet);
+      if (isValid) peers.onKeepalive(from);
+      return isValid;
+    }
+    // The sender may have accepted this node's request in a packet that was lost.
+    if (packet.type !== KeepaliveType.close && this.dialer.find(from)?.challenge !== undefined) return true;
+    const reply = declineLink(packet);
+    if (reply !== undefined) this.context.outbox.send(reply, from);
+    // After a restart, this node discovers its previous neighbors from their gossip before it sees their keepalives.
+    if (peers.has(from) && !peers.isConfigured(from)) {
+      peers.remove(from);
+      this.markFormerNeighbor(from);
+    }
+    return true;
+  }
+
+  private onHandshake(packet: Handshake, from: Peer): boolean {
+    if (this.isLeaving) return false;
+    const { type, stamp, echo } = packet;
+    if (type === HandshakeType.hello || type === HandshakeType.request) {
+      const offset = this.stamps.offsetFor(from);
+      if (type === HandshakeType.request && this.stamps.ageOf(echo, offset) <= 2 * this.dialer.timeout)
+        return this.onRequest(packet, from, offset);
+      this.context.outbox.send(handshake(HandshakeType.challenge, offset + this.stamps.tick, stamp), from);
+      return true;
+    }
+    const dial = this.dialer.match(packet, from);
+    if (type === HandshakeType.disabled && this.stamps.ageOf(echo, this.stamps.offsetFor(from)) <= this.dialer.timeout)
+      this.formerNeighbors.delete(this.table.connections.addressOf(from));
+    // Retransmissions routinely cause second replies, so a reply without a handshake is not counted as dropped.
+    if (dial === undefined) return true;
+    if (type === HandshakeType.challenge) this.dialer.onChallenge(dial, stamp, from);
+    else this.onDecision(dial, packet);
+    this.wake();
+    return true;
+  }
+
+  /** Decides on a request whose sender has proved its address. Returns false if the request is out of date. */
+  private onRequest(request: Handshake, from: Peer, offset: number): boolean {
+    const previous = this.links.find(from);
+    if (previous !== undefined && previous.epoch !== request.epoch) {
+      if (request.echo - offset < previous.echoedTick) return false;
+      this.remove(previous, 'closed');
+    }
+    const type = this.decide(request, from);
+    const referrals = type === HandshakeType.redirect ? this.selection.suggestMembers() : [];
+    const flags = this.host.peers.isConfigured(from) ? HandshakeFlag.fixed : 0;
+    this.context.outbox.send(
+      this.introduce(type, offset + this.stamps.tick, request.stamp, { flags, referrals }),
+      from,
+    );
+    if (request.epoch === this.table.self.epoch) return true;
+    if (type !== HandshakeType.nameInUse && (request.flags & HandshakeFlag.fixed) === 0) this.startChoosing();
+    if (type === HandshakeType.accept) this.establish(request, from, offset);
+    return true;
+  }
+
+  /** Returns the type of the reply to a request. */
+  private decide({ name, epoch, address, flags }: Handshake, from: Peer): number {
+    const { links, table, context } = this;
+    if (epoch === table.self.epoch || links.findByEpoch(epoch) !== undefined) return HandshakeType.accept;
+    if ((flags & HandshakeFlag.joining) !== 0 && table.isNameInUse(name, epoch, address))
+      return HandshakeType.nameInUse;
+    if (links.count >= LIMITS.memberLinks) {
+      context.outbox.onLimit?.('memberLinks');
+      return HandshakeType.redirect;
+    }
+    const isNeeded =
+      (flags & (HandshakeFlag.fixed | HandshakeFlag.essential)) !== 0 || this.host.peers.isConfigured(from);
+    return isNeeded || links.healthyCount < context.settings.maxNeighbors
+      ? HandshakeType.accept
+      : HandshakeType.redirect;
+  }
+
+  /** Processes the reply that ends one of this node's handshakes. */
+  private onDecision(dial: Dial, reply: Handshake): void {
+    const { now, outbox } = this.context;
+    const { contact, peer, offset } = dial;
+    const { type, epoch } = reply;
+    contact.retryAt = now + (type === HandshakeType.disabled ? DISABLED_RETRY_DELAY_MS : RETRY_DELAY_MS);
+    if (type === HandshakeType.disabled) {
+      if (dial.redirects === 0 && contact.outcome !== 'disabled' && this.selection.isRequested(contact))
+        outbox.emit({ kind: 'join-refused', reason: 'membership-disabled', address: contact.address });
+      if (dial.redirects === 0) contact.outcome = 'disabled';
+      return this.dialer.end(dial);
+    }
+    contact.outcome = undefined;
+    if (dial.redirects === 0) contact.epoch = epoch;
+    if (type === HandshakeType.redirect && (dial.flags & (HandshakeFlag.fixed | HandshakeFlag.essential)) === 0)
+      this.selection.onRedirected(dial, reply.referrals, this.stamps.ageOf(reply.echo, offset));
+    else if (epoch !== this.table.self.epoch) this.selection.onDecided(dial);
+    if (type === HandshakeType.accept && epoch !== this.table.self.epoch)
+      this.establish({ ...reply, flags: reply.flags | dial.flags }, peer, offset);
+    this.dialer.end(dial);
+    this.isJoined = this.hasJoined;
+    if (type === HandshakeType.nameInUse && !this.hasHadLink) this.table.onNameRefused(contact.address);
+  }
+
+  introduce(type: number, stamp: number, echo: number, details: Partial<Handshake> & { flags: number }): Handshake {
+    const { name, epoch, address } = this.table.self;
+    const { capabilities } = this.host;
+    const flags = details.flags | (this.hasHadLink ? 0 : HandshakeFlag.joining);
+    return handshake(type, stamp, echo, { ...details, name, epoch, address, capabilities, flags });
+  }
+
+  // Links.
+
+  /** Adds the link that a request or its acceptance describes. The link replaces any other link to the same member. */
+  private establish({ name, epoch, capabilities, flags, stamp, echo }: Handshake, peer: Peer, offset: number): void {
+    const { links } = this;
+    const isFixed = (flags & HandshakeFlag.fixed) !== 0;
+    const [atPeer, toMember] = [links.find(peer), links.findByEpoch(epoch)];
+    if (atPeer !== undefined && atPeer === toMember) {
+      atPeer.isFixed ||= isFixed;
+      return;
+    }
+    if (atPeer !== undefined) this.remove(atPeer, 'closed');
+    if (toMember !== undefined) this.onLinkEnded(toMember, 'closed');
+    const link: MemberLink = {
+      name,
+      epoch,
+      peer,
+      offset,
+      isFixed: isFixed || toMember?.isFixed === true,
+      stamp: stamp % SHORT_STAMP_RANGE,
+      echoedTick: echo - offset,
+      confirmedAt: this.context.now,
+      probedAt: Number.NEGATIVE_INFINITY,
+    };
+    links.add(link);
+    this.hasHadLink = true;
+    this.formerNeighbors.delete(this.table.connections.addressOf(peer));
+    this.host.peers.link(peer, name, capabilities);
+    this.selection.onLinkUp();
+    this.table.onLinkUp(link);
+    this.host.onLinked(peer);
+    this.wake();
+  }
+
+  private close(link: MemberLink): void {
+    this.links.send(link, KeepaliveType.close);
+    this.onLinkEnded(link, 'closed');
+  }
+
+  private onLinkEnded(link: MemberLink, end: LinkEnd): void {
+    // If the link still works in one direction, the neighbor need not wait for its own timeout.
+    if (end === 'timeout') this.links.send(link, KeepaliveType.close);
+    this.remove(link, end);
+    this.release(link.peer);
+  }
+
+  private remove(link: MemberLink, end: LinkEnd): void {
+    this.links.delete(link);
+    this.selection.onLinkDown(link, end);
+    this.table.onLinkDown(link);
+    this.host.peers.unlink(link.peer);
+    this.markFormerNeighbor(link.peer);
+    this.wake();
+  }
+
+  private markFormerNeighbor(peer: Peer): void {
+    const address = this.table.connections.addressOf(peer);
+    setBounded(this.formerNeighbors, address, this.context.now + RETRY_DELAY_MS, LIMITS.discoveredPeers);
+  }
+
+  /** Closes the connection to a peer unless the node still uses it. */
+  release(peer: Peer): void {
+    if (!this.host.peers.has(peer) && this.dialer.find(peer) === undefined) this.table.connections.close?.(peer);
+  }
 }
+
+function epochsOf(links: readonly MemberLink[]): readonly string[] {
+  return links.map(({ epoch }) => epoch);
+}
+
+/** Time for which a node has too many links before it closes some, in milliseconds. Records spread well within it. */
+const SHED_INTERVAL_MS = 1_000;
+
+/** Minimum time between the end of a handshake and the next handshake with the same address, in milliseconds. */
+const RETRY_DELAY_MS = 1_000;
+
+/** Time after which a node without membership is dialed again, because it may have been restarted, in milliseconds. */
+const DISABLED_RETRY_DELAY_MS = 5_000;

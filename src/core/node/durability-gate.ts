@@ -124,6 +124,8 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     case 'routeRequest':
     case 'routeReply':
     case 'routeAck':
+    case 'handshake':
+    case 'keepalive':
       return false;
   }
 }

@@ -1,7 +1,7 @@
 // The ordered list of a node's peers, and the records of the peers with which the node has exchanged packets.
 
 import type { Peer, PeerList } from '../protocol/context.js';
-import { Neighbor } from './neighbor.js';
+import { Neighbor, NeighborFlag } from './neighbor.js';
 
 /**
  * The list of a node's neighbors, with configured peers before discovered peers.
@@ -61,9 +61,18 @@ export class PeerTable {
     return this.configured;
   }
 
-  /** Returns whether the peer is configured. If the node has no configured peers, every peer is trusted. */
+  /** Returns whether the peer was chosen. If the node has no configured peers, every peer is trusted. */
   isTrusted(peer: Peer): boolean {
-    return this.configured === 0 || this.isConfigured(peer);
+    return this.configured === 0 || this.isChosen(peer);
+  }
+
+  /** Returns whether the user or the membership protocol has chosen the peer, as opposed to the peer's own packets. */
+  isChosen(peer: Peer): boolean {
+    return this.isConfigured(peer) || this.isLinked(peer);
+  }
+
+  isLinked(peer: Peer): boolean {
+    return this.find(peer)?.is(NeighborFlag.linked) === true;
   }
 
   has(peer: Peer): boolean {

@@ -7,7 +7,7 @@
 //
 // Invariants:
 // - The list contains no duplicates and never contains the node's own address.
-// - Configured peers are never evicted. The list has at most `LIMITS.discoveredPeers` discovered peers.
+// - Configured peers and linked members are never evicted. The list has at most `LIMITS.discoveredPeers` other peers.
 // - A discovered peer stays unvalidated until it acknowledges a rumor or answers a challenge, unless the host or the
 //   settings exempt it.
 
@@ -119,6 +119,7 @@ export class Peers extends PeerTable {
   }
 
   reachability(neighbor: Neighbor | undefined, now: number): Reachability {
+    if (neighbor?.is(NeighborFlag.linked) === true) return 'reachable';
     return neighbor === undefined ? 'unknown' : estimateReachability(neighbor, now, this.count, this.settings);
   }
 
@@ -131,6 +132,35 @@ export class Peers extends PeerTable {
     if (!this.has(peer)) this.onFirstContact(this.discover(peer));
     this.limiter?.allowGreeting(peer);
     return true;
+  }
+
+  /** Adds a member that has completed the link handshake, which validates its address. The peer may exist already. */
+  link(peer: Peer, name: string, capabilities: number): void {
+    const { outbox, now } = this.context;
+    const isNew = !this.has(peer);
+    if (isNew) this.insert(this.list.length, peer);
+    const neighbor = this.open(peer) as Neighbor;
+    this.discovered?.delete(neighbor);
+    this.markValidated(peer);
+    if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
+    neighbor.heardAt = now;
+    neighbor.capabilities = (capabilities & CAPABILITIES_MASK) | this.assumedCapabilities;
+    neighbor.dialect = 'course';
+    neighbor.set(NeighborFlag.linked, true);
+    this.setName(neighbor, name);
+    if (isNew && outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });
+  }
+
+  /** Removes the peer of a link that has ended, unless the peer is configured. */
+  unlink(peer: Peer): void {
+    if (this.isConfigured(peer)) this.find(peer)?.set(NeighborFlag.linked, false);
+    else this.remove(peer);
+  }
+
+  /** Records a keepalive from a linked member. */
+  onKeepalive(peer: Peer): void {
+    const neighbor = this.find(peer);
+    if (neighbor !== undefined) neighbor.heardAt = this.context.now;
   }
 
   /** Returns whether the peer has not yet proved that it receives packets at its address. */
@@ -380,7 +410,7 @@ export class Peers extends PeerTable {
 
   private discover(peer: Peer): Neighbor {
     const { outbox } = this.context;
-    const isFull = this.list.length - this.configured >= LIMITS.discoveredPeers;
+    const isFull = (this.discovered?.size ?? 0) >= LIMITS.discoveredPeers;
     const dropped = isFull ? this.evictLongestSilent(peer) : undefined;
     if (!isFull) this.insert(this.list.length, peer);
     else outbox.onLimit?.('discoveredPeers');

@@ -5,6 +5,7 @@
 
 import type { ContentAttributes } from './content.js';
 import { LIMITS } from './limits.js';
+import type { LinkPacket } from './link-packet.js';
 
 /** Any packet of the gossip protocol. */
 export type Packet =
@@ -18,7 +19,8 @@ export type Packet =
   | DataReply
   | SearchRequest
   | SearchReply
-  | RouteControlPacket;
+  | RouteControlPacket
+  | LinkPacket;
 
 /** A message of simple mode, which nodes flood without IDs or acknowledgments. */
 export interface SimpleMessage {

@@ -5,6 +5,15 @@ import { epochOf, hasInvalidEpoch, isEpoch } from './epoch.js';
 import { invalidRequest, limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
+import {
+  type Handshake,
+  HandshakeType,
+  KeepaliveType,
+  MAX_REFERRALS,
+  MAX_STAMP,
+  MIN_STAMP,
+  SHORT_STAMP_RANGE,
+} from './link-packet.js';
 import { escapeInvisibleCharacters } from './names.js';
 import {
   type HistoryMessage,
@@ -39,6 +48,12 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'routeReply':
     case 'routeAck':
       return undefined;
+    case 'handshake':
+      return isValidHandshake(packet) ? undefined : 'malformed';
+    case 'keepalive':
+      return Math.max(packet.stamp, packet.echo) < SHORT_STAMP_RANGE && packet.type <= KeepaliveType.close
+        ? undefined
+        : 'malformed';
     case 'status':
       if (packet.receipt !== undefined && !isValidReceipt(packet.receipt)) return 'bad-status';
       if (packet.history !== undefined && !isValidHistory(packet.history)) return 'bad-status';
@@ -81,6 +96,13 @@ function hasValidEpoch({ origin, text, cluster }: Rumor, isInCluster: boolean): 
  */
 function hasValidBounds({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
+}
+
+function isValidHandshake({ type, stamp, echo, name, epoch, address, referrals }: Handshake): boolean {
+  if (Math.min(stamp, echo) < MIN_STAMP || Math.max(stamp, echo) > MAX_STAMP) return false;
+  if (type < HandshakeType.hello || type > HandshakeType.disabled) return false;
+  if (type < HandshakeType.request || type === HandshakeType.disabled) return true;
+  return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
 }
 
 function isValidReceipt({ ranges, holder }: Receipt): boolean {

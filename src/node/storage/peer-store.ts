@@ -112,7 +112,7 @@ export class PeerStore {
 
   /**
    * Returns the peers to restore after a restart: peers that the user added at run time, and discovered peers with a
-   * validated address.
+   * validated address. Links between members are not restored, because a member chooses new neighbors.
    */
   private listKnownPeers(node: Node, names: PeerNames): ReadonlyMap<string, PeerKind> {
     const known = new Map<string, PeerKind>();
@@ -121,7 +121,7 @@ export class PeerStore {
       const address = formatAddress(peer);
       const name = configured ? names.nameOf(peer) : address;
       if (configured && !this.given.has(name)) known.set(name, 'configured');
-      else if (!node.isUnvalidated(peer) && (heardAt !== undefined || this.peers.has(address)))
+      else if (!node.isUnvalidated(peer) && !node.isLinked(peer) && (heardAt !== undefined || this.peers.has(address)))
         known.set(address, 'learnt');
     }
     return known;

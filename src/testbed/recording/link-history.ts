@@ -137,6 +137,8 @@ const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
   'route_request',
   'route_reply',
   'route_ack',
+  'handshake',
+  'keepalive',
   'path_probe',
 ]);
 

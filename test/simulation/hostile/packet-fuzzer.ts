@@ -2,6 +2,7 @@
 
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
+import { handshake, MIN_STAMP } from '../../../src/core/protocol/link-packet.js';
 import {
   addressValidationStatus,
   Capability,
@@ -60,6 +61,7 @@ const REPEATED_FIELDS = new Set([
   'results',
   'trees',
   'more',
+  'referrals',
   'more_hash_values',
 ]);
 /** The lowest field number used by Peerster's protocol extensions. */
@@ -107,6 +109,7 @@ export class PacketFuzzer {
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
     if (kind === 'fragment' && this.random.chance(0.5)) return this.fragment();
+    if (kind === 'handshake' && this.random.chance(0.7)) return this.handshake();
     if (kind === 'status' && this.random.chance(0.3)) return this.history();
     if (kind === 'rumor' && this.random.chance(0.3)) return encode(this.firstOfEpoch(), 'course');
     const packet = PACKETS.get(kind) as { readonly number: number; readonly kind: KnownField['kind'] };
@@ -130,6 +133,14 @@ export class PacketFuzzer {
     }
     const bytes = encode(this.fragments.pop() as Fragment, 'course');
     return this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
+  }
+
+  /** Returns a step of a link handshake. Independently generated stamps would almost never be in the valid range. */
+  private handshake(): Uint8Array {
+    const stamp = (): number => MIN_STAMP + this.random.next();
+    const name = this.nameFor('name');
+    const details = { name, epoch: this.pick(EPOCHS), address: name, flags: this.random.below(8), referrals: [name] };
+    return encode(handshake(this.random.below(9), stamp(), stamp(), details), 'course');
   }
 
   /** Returns a history message. Independently generated fields would almost never form a valid range. */

@@ -2,6 +2,7 @@
 // values at which the codec changes its code path or the size of a varint.
 
 import * as fc from 'fast-check';
+import { handshake, keepalive } from '../../../src/core/protocol/link-packet.js';
 import {
   ALL_ORIGINS,
   dataReply,
@@ -139,6 +140,12 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(uint32, name, uint32).map((fields) => routeRequest(...fields)),
   fc.tuple(extendedStatus, receipt).map(([packet, each]) => ({ ...packet, receipt: each })),
   uint32.map(routeReply),
+  fc.tuple(uint32, uint32, uint32, uint32).map((fields) => keepalive(...fields)),
+  fc
+    .tuple(uint32, fc.maxSafeNat(), fc.maxSafeNat(), name, uint32, fc.array(name, { maxLength: 3 }))
+    .map(([type, stamp, echo, text, flags, referrals]) =>
+      handshake(type, stamp, echo, { name: text, epoch: text, address: text, capabilities: flags, flags, referrals }),
+    ),
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );
 

@@ -65,6 +65,15 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
       return { ...empty, fragment: omitKind(packet) };
     case 'pathProbe':
       return { ...empty, pathProbe: omitKind(packet) };
+    case 'keepalive':
+      return { ...empty, keepalive: omitKind(packet) };
+    case 'handshake': {
+      const { stamp, echo, referrals, ...fields } = omitKind(packet);
+      return {
+        ...empty,
+        handshake: { ...fields, stamp: BigInt(stamp), echo: BigInt(echo), referrals: [...referrals] },
+      };
+    }
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
     case 'tree':

@@ -61,6 +61,13 @@ export interface GossipPacket {
     | SearchReply
     | undefined;
   /**
+   * Monitors or closes a link between two members of a cluster. The low field number saves a byte in the most frequent
+   * packet of an idle cluster. This field is a Peerster extension.
+   */
+  keepalive:
+    | Keepalive
+    | undefined;
+  /**
    * Several rumors in one datagram. Sent only to peers that have announced the bundles capability. This field is a
    * Peerster extension.
    */
@@ -103,6 +110,10 @@ export interface GossipPacket {
   /** The outcome of a unicast packet that asked for an acknowledgment. This field is a Peerster extension. */
   routeAck:
     | RouteAck
+    | undefined;
+  /** One step of opening a link between two members of a cluster. This field is a Peerster extension. */
+  handshake:
+    | Handshake
     | undefined;
   /**
    * A piece of a packet that is too large for the path. Sent only to peers that have announced the fragments
@@ -752,6 +763,46 @@ export interface RouteAck {
   outcome?: number | undefined;
 }
 
+/** One step of opening a link between two members. See "Links between members" in docs/reference/protocol.md. */
+export interface Handshake {
+  /**
+   * The step: 1 hello, 2 challenge, 3 request, 4 accept, 5 redirect, 6 name in use, 7 membership disabled. Steps 1, 2
+   * and 7 have only the first three fields.
+   */
+  type: number;
+  /** An unpredictable number from 2^42 to 2^49 - 1, which depends on the time and on the recipient's address. */
+  stamp: bigint;
+  /** The stamp of the packet that is being answered. A hello repeats its own stamp as padding. */
+  echo: bigint;
+  /** The sender's name. */
+  name: string;
+  /** The sender's epoch, as 16 lowercase hexadecimal digits. */
+  epoch: string;
+  /** The address that the sender advertises. */
+  address: string;
+  /** The sender's capability bits, as in a StatusPacket. */
+  capabilities: number;
+  /**
+   * A bit set: 1 if the recipient is a configured peer of the sender, 2 if the sender must not be redirected, and 4 if
+   * the sender has never had a link.
+   */
+  flags: number;
+  /** In a redirect, the addresses of up to three other members. */
+  referrals: string[];
+}
+
+/** Shows that a link between two members works in both directions, or closes the link. */
+export interface Keepalive {
+  /** The sender's current stamp, modulo 2^21. */
+  stamp: number;
+  /** The latest stamp that the sender has received on this link, modulo 2^21. */
+  echo: number;
+  /** The hash of the sender's member table. */
+  hash: number;
+  /** The purpose: 0 for a periodic keepalive or a reply, 1 to request an immediate reply, and 2 to close the link. */
+  type: number;
+}
+
 /**
  * A protocol extension that carries one piece of an encoded GossipPacket. See "Datagram size" in
  * docs/reference/protocol.md.
@@ -793,6 +844,7 @@ function createBaseGossipPacket(): GossipPacket {
     dataReply: undefined,
     searchRequest: undefined,
     searchReply: undefined,
+    keepalive: undefined,
     bundle: undefined,
     tree: undefined,
     strategyMessage: undefined,
@@ -800,6 +852,7 @@ function createBaseGossipPacket(): GossipPacket {
     routeRequest: undefined,
     routeReply: undefined,
     routeAck: undefined,
+    handshake: undefined,
     fragment: undefined,
     pathProbe: undefined,
   };
@@ -831,6 +884,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     if (message.searchReply !== undefined) {
       SearchReply.encode(message.searchReply, writer.uint32(66).fork()).join();
     }
+    if (message.keepalive !== undefined) {
+      Keepalive.encode(message.keepalive, writer.uint32(106).fork()).join();
+    }
     if (message.bundle !== undefined) {
       RumorBundle.encode(message.bundle, writer.uint32(130).fork()).join();
     }
@@ -851,6 +907,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.routeAck !== undefined) {
       RouteAck.encode(message.routeAck, writer.uint32(194).fork()).join();
+    }
+    if (message.handshake !== undefined) {
+      Handshake.encode(message.handshake, writer.uint32(202).fork()).join();
     }
     if (message.fragment !== undefined) {
       Fragment.encode(message.fragment, writer.uint32(242).fork()).join();
@@ -938,6 +997,14 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.searchReply = SearchReply.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.keepalive = Keepalive.decode(reader, reader.uint32());
+            continue;
+          }
           case 16: {
             if (tag !== 130) {
               break;
@@ -994,6 +1061,14 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.routeAck = RouteAck.decode(reader, reader.uint32());
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.handshake = Handshake.decode(reader, reader.uint32());
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1048,6 +1123,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.search_reply)
         ? SearchReply.fromJSON(object.search_reply)
         : undefined,
+      keepalive: isSet(object.keepalive) ? Keepalive.fromJSON(object.keepalive) : undefined,
       bundle: isSet(object.bundle) ? RumorBundle.fromJSON(object.bundle) : undefined,
       tree: isSet(object.tree) ? TreeStatus.fromJSON(object.tree) : undefined,
       strategyMessage: isSet(object.strategyMessage)
@@ -1075,6 +1151,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : isSet(object.route_ack)
         ? RouteAck.fromJSON(object.route_ack)
         : undefined,
+      handshake: isSet(object.handshake) ? Handshake.fromJSON(object.handshake) : undefined,
       fragment: isSet(object.fragment) ? Fragment.fromJSON(object.fragment) : undefined,
       pathProbe: isSet(object.pathProbe)
         ? PathProbe.fromJSON(object.pathProbe)
@@ -1110,6 +1187,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     if (message.searchReply !== undefined) {
       obj.searchReply = SearchReply.toJSON(message.searchReply);
     }
+    if (message.keepalive !== undefined) {
+      obj.keepalive = Keepalive.toJSON(message.keepalive);
+    }
     if (message.bundle !== undefined) {
       obj.bundle = RumorBundle.toJSON(message.bundle);
     }
@@ -1130,6 +1210,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.routeAck !== undefined) {
       obj.routeAck = RouteAck.toJSON(message.routeAck);
+    }
+    if (message.handshake !== undefined) {
+      obj.handshake = Handshake.toJSON(message.handshake);
     }
     if (message.fragment !== undefined) {
       obj.fragment = Fragment.toJSON(message.fragment);
@@ -1169,6 +1252,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     message.searchReply = (object.searchReply !== undefined && object.searchReply !== null)
       ? SearchReply.fromPartial(object.searchReply)
       : undefined;
+    message.keepalive = (object.keepalive !== undefined && object.keepalive !== null)
+      ? Keepalive.fromPartial(object.keepalive)
+      : undefined;
     message.bundle = (object.bundle !== undefined && object.bundle !== null)
       ? RumorBundle.fromPartial(object.bundle)
       : undefined;
@@ -1190,6 +1276,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
       : undefined;
     message.routeAck = (object.routeAck !== undefined && object.routeAck !== null)
       ? RouteAck.fromPartial(object.routeAck)
+      : undefined;
+    message.handshake = (object.handshake !== undefined && object.handshake !== null)
+      ? Handshake.fromPartial(object.handshake)
       : undefined;
     message.fragment = (object.fragment !== undefined && object.fragment !== null)
       ? Fragment.fromPartial(object.fragment)
@@ -4729,6 +4818,328 @@ export const RouteAck: MessageFns<RouteAck> = {
     const message = createBaseRouteAck();
     message.id = object.id ?? undefined;
     message.outcome = object.outcome ?? undefined;
+    return message;
+  },
+};
+
+function createBaseHandshake(): Handshake {
+  return { type: 0, stamp: 0n, echo: 0n, name: "", epoch: "", address: "", capabilities: 0, flags: 0, referrals: [] };
+}
+
+export const Handshake: MessageFns<Handshake> = {
+  encode(message: Handshake, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.type !== 0) {
+      writer.uint32(8).uint32(message.type);
+    }
+    if (message.stamp !== 0n) {
+      if (BigInt.asUintN(64, message.stamp) !== message.stamp) {
+        throw new globalThis.Error("value provided for field message.stamp of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.stamp);
+    }
+    if (message.echo !== 0n) {
+      if (BigInt.asUintN(64, message.echo) !== message.echo) {
+        throw new globalThis.Error("value provided for field message.echo of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.echo);
+    }
+    if (message.name !== "") {
+      writer.uint32(34).string(message.name);
+    }
+    if (message.epoch !== "") {
+      writer.uint32(42).string(message.epoch);
+    }
+    if (message.address !== "") {
+      writer.uint32(50).string(message.address);
+    }
+    if (message.capabilities !== 0) {
+      writer.uint32(56).uint32(message.capabilities);
+    }
+    if (message.flags !== 0) {
+      writer.uint32(64).uint32(message.flags);
+    }
+    for (const v of message.referrals) {
+      writer.uint32(74).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Handshake {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHandshake();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.type = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stamp = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.echo = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.epoch = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.capabilities = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.flags = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.referrals.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Handshake {
+    return {
+      type: isSet(object.type) ? globalThis.Number(object.type) : 0,
+      stamp: isSet(object.stamp) ? BigInt(object.stamp) : 0n,
+      echo: isSet(object.echo) ? BigInt(object.echo) : 0n,
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : "",
+      address: isSet(object.address) ? globalThis.String(object.address) : "",
+      capabilities: isSet(object.capabilities) ? globalThis.Number(object.capabilities) : 0,
+      flags: isSet(object.flags) ? globalThis.Number(object.flags) : 0,
+      referrals: globalThis.Array.isArray(object?.referrals)
+        ? object.referrals.map((e: any) => globalThis.String(e))
+        : [],
+    };
+  },
+
+  toJSON(message: Handshake): unknown {
+    const obj: any = {};
+    if (message.type !== 0) {
+      obj.type = Math.round(message.type);
+    }
+    if (message.stamp !== 0n) {
+      obj.stamp = message.stamp.toString();
+    }
+    if (message.echo !== 0n) {
+      obj.echo = message.echo.toString();
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.epoch !== "") {
+      obj.epoch = message.epoch;
+    }
+    if (message.address !== "") {
+      obj.address = message.address;
+    }
+    if (message.capabilities !== 0) {
+      obj.capabilities = Math.round(message.capabilities);
+    }
+    if (message.flags !== 0) {
+      obj.flags = Math.round(message.flags);
+    }
+    if (message.referrals?.length) {
+      obj.referrals = message.referrals;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Handshake>): Handshake {
+    return Handshake.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Handshake>): Handshake {
+    const message = createBaseHandshake();
+    message.type = object.type ?? 0;
+    message.stamp = (object.stamp !== undefined && object.stamp !== null) ? BigInt(object.stamp) : 0n;
+    message.echo = (object.echo !== undefined && object.echo !== null) ? BigInt(object.echo) : 0n;
+    message.name = object.name ?? "";
+    message.epoch = object.epoch ?? "";
+    message.address = object.address ?? "";
+    message.capabilities = object.capabilities ?? 0;
+    message.flags = object.flags ?? 0;
+    message.referrals = object.referrals?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseKeepalive(): Keepalive {
+  return { stamp: 0, echo: 0, hash: 0, type: 0 };
+}
+
+export const Keepalive: MessageFns<Keepalive> = {
+  encode(message: Keepalive, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stamp !== 0) {
+      writer.uint32(8).uint32(message.stamp);
+    }
+    if (message.echo !== 0) {
+      writer.uint32(16).uint32(message.echo);
+    }
+    if (message.hash !== 0) {
+      writer.uint32(24).uint32(message.hash);
+    }
+    if (message.type !== 0) {
+      writer.uint32(32).uint32(message.type);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Keepalive {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeepalive();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.stamp = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.echo = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hash = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.type = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Keepalive {
+    return {
+      stamp: isSet(object.stamp) ? globalThis.Number(object.stamp) : 0,
+      echo: isSet(object.echo) ? globalThis.Number(object.echo) : 0,
+      hash: isSet(object.hash) ? globalThis.Number(object.hash) : 0,
+      type: isSet(object.type) ? globalThis.Number(object.type) : 0,
+    };
+  },
+
+  toJSON(message: Keepalive): unknown {
+    const obj: any = {};
+    if (message.stamp !== 0) {
+      obj.stamp = Math.round(message.stamp);
+    }
+    if (message.echo !== 0) {
+      obj.echo = Math.round(message.echo);
+    }
+    if (message.hash !== 0) {
+      obj.hash = Math.round(message.hash);
+    }
+    if (message.type !== 0) {
+      obj.type = Math.round(message.type);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Keepalive>): Keepalive {
+    return Keepalive.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Keepalive>): Keepalive {
+    const message = createBaseKeepalive();
+    message.stamp = object.stamp ?? 0;
+    message.echo = object.echo ?? 0;
+    message.hash = object.hash ?? 0;
+    message.type = object.type ?? 0;
     return message;
   },
 };

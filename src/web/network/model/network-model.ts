@@ -57,6 +57,8 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
   route_request: 'private',
   route_reply: 'private',
   route_ack: 'private',
+  handshake: 'status',
+  keepalive: 'status',
   data_request: 'file',
   data_reply: 'file',
   search_request: 'search',

@@ -1,0 +1,179 @@
+// The initiating side of the link handshake (J2 in docs/reference/protocol.md).
+//
+//   dialer     hello      ->   listener     The listener stores nothing.
+//              <-  challenge                The dialer now knows that packets pass in both directions.
+//              request    ->                The listener knows it too, and decides.
+//              <-  accept, redirect or nameInUse
+//
+// Only the dialer retransmits. A node that cannot receive never gets past the hello, so it changes no state elsewhere.
+
+import type { Peer } from '../protocol/context.js';
+import { type Handshake, HandshakeType, handshake } from '../protocol/link-packet.js';
+import type { MembershipContext } from './link-state.js';
+import type { Stamps } from './stamps.js';
+
+/** An address that this node wants to reach, and the outcome of its attempts. */
+export interface Contact {
+  readonly address: string;
+  /** The epoch of the member that is believed to be at the address. */
+  epoch: string | undefined;
+  /** Earliest time of the next attempt, in milliseconds. */
+  retryAt: number;
+  /** Whether the last attempt went unanswered, or was answered by a node without membership. */
+  outcome: 'silent' | 'disabled' | undefined;
+}
+
+export function contactAt(address: string, epoch?: string): Contact {
+  return { address, epoch, retryAt: 0, outcome: undefined };
+}
+
+/** The purpose of a handshake. */
+export interface DialPlan {
+  readonly contact: Contact;
+  /** The `HandshakeFlag` bits of the request. */
+  readonly flags: number;
+  /** Number of redirects that have led from the contact to the dialed peer. */
+  readonly redirects: number;
+  /** Whether the hello is repeated rapidly. An address that is probably down gets only two hellos. */
+  readonly isUrgent: boolean;
+}
+
+/** A handshake in progress. Times are in milliseconds. */
+export interface Dial extends DialPlan {
+  peer: Peer;
+  /** The offset of this node's stamps for `peer`. */
+  offset: number;
+  /** The stamp of the listener's latest challenge, or undefined if none has arrived. */
+  challenge: number | undefined;
+  expiresAt: number;
+  sendAt: number;
+  retryInterval: number;
+}
+
+/** The services that a `Dialer` requires. */
+interface DialerHost {
+  /** Returns a handshake packet that identifies this node. */
+  introduce(type: number, stamp: number, echo: number, details: { flags: number }): Handshake;
+  /** Called when the dialer no longer uses a peer. */
+  release(peer: Peer): void;
+}
+
+/** The handshakes that this node has started. */
+export class Dialer {
+  /** Time for which each half of a handshake may take, and for which its stamps are valid, in milliseconds. */
+  readonly timeout: number;
+  private readonly dials = new Map<Peer, Dial>();
+
+  constructor(
+    private readonly context: MembershipContext,
+    private readonly stamps: Stamps,
+    private readonly host: DialerHost,
+  ) {
+    this.timeout = Math.min(Math.max(context.settings.linkTimeout, MIN_DIAL_TIMEOUT_MS), MAX_DIAL_TIMEOUT_MS);
+  }
+
+  find(peer: Peer): Dial | undefined {
+    return this.dials.get(peer);
+  }
+
+  /** Number of handshakes whose listener has responded. */
+  get answeredCount(): number {
+    let count = 0;
+    for (const { challenge } of this.dials.values()) if (challenge !== undefined) count++;
+    return count;
+  }
+
+  /** Starts a handshake, or changes the purpose of the handshake with the peer. The next `poll` sends the packet. */
+  start(peer: Peer, plan: DialPlan): void {
+    const { now } = this.context;
+    const previous = this.dials.get(peer);
+    plan.contact.retryAt = now + this.timeout;
+    this.dials.set(peer, {
+      ...plan,
+      flags: plan.flags | (previous?.flags ?? 0),
+      peer,
+      offset: previous?.offset ?? this.stamps.offsetFor(peer),
+      challenge: previous?.challenge,
+      expiresAt: now + this.timeout,
+      sendAt: now,
+      retryInterval: plan.isUrgent ? MIN_RETRY_INTERVAL_MS : this.timeout / 2,
+    });
+  }
+
+  /**
+   * Returns the handshake that a packet answers. A host with several addresses may answer a hello from another address
+   * than the one that was dialed.
+   */
+  match({ type, echo }: Handshake, from: Peer): Dial | undefined {
+    const isEchoed = ({ offset }: Dial): boolean => this.stamps.ageOf(echo, offset) <= this.timeout;
+    const dial = this.dials.get(from);
+    if (dial !== undefined && isEchoed(dial)) return dial;
+    if (type !== HandshakeType.challenge && type !== HandshakeType.disabled) return undefined;
+    return [...this.dials.values()].find((each) => each.challenge === undefined && isEchoed(each));
+  }
+
+  /** Continues a handshake with the address from which its challenge has arrived. */
+  onChallenge(dial: Dial, stamp: number, from: Peer): void {
+    const { now } = this.context;
+    const isFirst = dial.challenge === undefined;
+    dial.challenge = stamp;
+    if (!isFirst) return;
+    if (from !== dial.peer) {
+      this.end(dial);
+      dial.peer = from;
+      dial.offset = this.stamps.offsetFor(from);
+      this.dials.set(from, dial);
+    }
+    dial.expiresAt = dial.contact.retryAt = now + this.timeout;
+    dial.sendAt = now;
+    dial.retryInterval = MIN_RETRY_INTERVAL_MS;
+  }
+
+  end({ peer }: Dial): void {
+    this.dials.delete(peer);
+    this.host.release(peer);
+  }
+
+  endAll(): void {
+    for (const dial of this.dials.values()) this.end(dial);
+  }
+
+  /** Ends the handshakes that have timed out. */
+  expire(): void {
+    for (const dial of this.dials.values()) {
+      if (this.context.now < dial.expiresAt) continue;
+      dial.contact.outcome ??= 'silent';
+      this.end(dial);
+    }
+  }
+
+  /** Sends the packets that are due. Returns the time of the next call. */
+  poll(): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (const dial of this.dials.values()) {
+      if (this.context.now >= dial.sendAt) this.send(dial);
+      next = Math.min(next, dial.sendAt, dial.expiresAt);
+    }
+    return next;
+  }
+
+  private send(dial: Dial): void {
+    const { challenge, flags, retryInterval } = dial;
+    const stamp = dial.offset + this.stamps.tick;
+    const packet =
+      challenge === undefined
+        ? handshake(HandshakeType.hello, stamp, stamp)
+        : this.host.introduce(HandshakeType.request, stamp, challenge, { flags });
+    this.context.outbox.send(packet, dial.peer);
+    dial.sendAt = this.context.now + retryInterval;
+    if (retryInterval < MAX_RETRY_INTERVAL_MS) dial.retryInterval = Math.min(2 * retryInterval, MAX_RETRY_INTERVAL_MS);
+  }
+}
+
+/** The bounds of `Dialer.timeout`, in milliseconds. Between them, the timeout equals `linkTimeout`. */
+const MIN_DIAL_TIMEOUT_MS = 2_500;
+const MAX_DIAL_TIMEOUT_MS = 5_000;
+
+/** The bounds of the exponential backoff between the packets of an urgent handshake, in milliseconds. */
+const MIN_RETRY_INTERVAL_MS = 100;
+const MAX_RETRY_INTERVAL_MS = 400;

@@ -1,0 +1,160 @@
+// The established links of a member, and the keepalives that monitor them (J5 to J7 in docs/reference/protocol.md).
+//
+// A link is confirmed whenever the neighbor echoes a recent stamp that it has not echoed before. Merely receiving
+// packets is not enough, so a link that works in one direction fails at both ends, and neither a replayed nor a delayed
+// keepalive keeps a link alive. If a confirmation is overdue, the node sends many probes in quick succession, so that
+// packet loss alone is very unlikely to break the link.
+//
+// Invariant: there is at most one link per peer and one link per epoch.
+
+import type { Peer } from '../protocol/context.js';
+import { type Keepalive, KeepaliveType, keepalive, SHORT_STAMP_RANGE } from '../protocol/link-packet.js';
+import type { LinkedMember, LinkState, MembershipContext } from './link-state.js';
+import { STAMP_TICK_MS, type Stamps } from './stamps.js';
+
+/** A link to one neighbor. `peer` is the address from which the neighbor's packets arrive. */
+export interface MemberLink extends LinkedMember {
+  /** The offset of this node's stamps for the neighbor. */
+  readonly offset: number;
+  /** Whether the handshake showed that one end has configured the other as a peer. */
+  isFixed: boolean;
+  /** The neighbor's latest stamp, modulo `SHORT_STAMP_RANGE`. */
+  stamp: number;
+  /** The tick of the latest stamp that the neighbor has echoed. */
+  echoedTick: number;
+  /** Time of the last confirmation, in milliseconds. */
+  confirmedAt: number;
+  /** Time of the last probe, in milliseconds. */
+  probedAt: number;
+}
+
+/** Why a link ended. */
+export type LinkEnd = 'timeout' | 'closed';
+
+/** The links of one member. */
+export class Links {
+  private readonly byPeer = new Map<Peer, MemberLink>();
+  private readonly byEpoch = new Map<string, MemberLink>();
+  /** Time of the next round of keepalives, in milliseconds. */
+  private keepaliveAt: number;
+  /** Time without a confirmation after which a link is probed, in milliseconds. */
+  private readonly probeDelay: number;
+  private readonly probeInterval: number;
+
+  /** @param onEnd Called when a link has timed out or the neighbor has closed it. Must delete the link. */
+  constructor(
+    private readonly context: MembershipContext,
+    private readonly table: LinkState,
+    private readonly stamps: Stamps,
+    private readonly onEnd: (link: MemberLink, end: LinkEnd) => void,
+  ) {
+    const { keepaliveInterval, linkTimeout } = context.settings;
+    this.probeDelay = Math.ceil(Math.min(1.25 * keepaliveInterval, 0.75 * linkTimeout));
+    this.probeInterval = Math.ceil((linkTimeout - this.probeDelay) / PROBES_PER_TIMEOUT);
+    this.keepaliveAt = context.now + context.random.fork('keepalives').below(keepaliveInterval);
+  }
+
+  get count(): number {
+    return this.byPeer.size;
+  }
+
+  /** Number of links that have not already left a third of their probes unanswered. */
+  get healthyCount(): number {
+    let count = 0;
+    for (const link of this.all) if (this.isHealthy(link)) count++;
+    return count;
+  }
+
+  get all(): Iterable<MemberLink> {
+    return this.byPeer.values();
+  }
+
+  isHealthy({ confirmedAt }: MemberLink): boolean {
+    return this.context.now - confirmedAt < this.probeDelay + (this.probeInterval * PROBES_PER_TIMEOUT) / 3;
+  }
+
+  find(peer: Peer): MemberLink | undefined {
+    return this.byPeer.get(peer);
+  }
+
+  findByEpoch(epoch: string): MemberLink | undefined {
+    return this.byEpoch.get(epoch);
+  }
+
+  add(link: MemberLink): void {
+    this.byPeer.set(link.peer, link);
+    this.byEpoch.set(link.epoch, link);
+  }
+
+  delete(link: MemberLink): void {
+    this.byPeer.delete(link.peer);
+    this.byEpoch.delete(link.epoch);
+  }
+
+  /** Processes a neighbor's keepalive. Returns false if the keepalive is forged or older than a previous one. */
+  receive(link: MemberLink, { stamp, echo, hash, type }: Keepalive): boolean {
+    const { now, settings } = this.context;
+    const { tick } = this.stamps;
+    const age = ticksBetween(echo, link.offset + tick);
+    if (tick - age < link.echoedTick) return false;
+    if (type === KeepaliveType.close) {
+      this.onEnd(link, 'closed');
+      return true;
+    }
+    if (ticksBetween(link.stamp, stamp) >= SHORT_STAMP_RANGE / 2) return false;
+    // An old echo confirms nothing, but its keepalive is still answered. Two nodes that were both paused have no other.
+    const isRecent = age * STAMP_TICK_MS <= settings.linkTimeout + settings.keepaliveInterval;
+    if (isRecent && tick - age > link.echoedTick) link.confirmedAt = now;
+    link.echoedTick = tick - age;
+    link.stamp = stamp;
+    if (type === KeepaliveType.probe) this.send(link, KeepaliveType.plain);
+    this.table.onNeighborHash(link.peer, hash);
+    return true;
+  }
+
+  send(link: MemberLink, type: number): void {
+    const stamp = (link.offset + this.stamps.tick) % SHORT_STAMP_RANGE;
+    this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type), link.peer);
+  }
+
+  /** Extends all timeouts by the time for which this node did not run, because the neighbors are not to blame for it. */
+  excusePause(ms: number): void {
+    for (const link of this.all) link.confirmedAt = Math.min(this.context.now, link.confirmedAt + ms);
+  }
+
+  /** Sends the keepalives and probes that are due, and ends expired links. Returns the time of the next call. */
+  poll(): number {
+    const { now, settings } = this.context;
+    const isKeepaliveDue = now >= this.keepaliveAt;
+    if (isKeepaliveDue) this.keepaliveAt = now + settings.keepaliveInterval;
+    let next = this.keepaliveAt;
+    for (const link of this.all) {
+      const expiresAt = link.confirmedAt + settings.linkTimeout;
+      if (now >= expiresAt) {
+        this.onEnd(link, 'timeout');
+        continue;
+      }
+      if (now >= this.probeTimeOf(link)) {
+        link.probedAt = now;
+        this.send(link, KeepaliveType.probe);
+      } else if (isKeepaliveDue) this.send(link, KeepaliveType.plain);
+      next = Math.min(next, expiresAt, this.probeTimeOf(link));
+    }
+    return next;
+  }
+
+  private probeTimeOf({ confirmedAt, probedAt }: MemberLink): number {
+    return Math.max(confirmedAt + this.probeDelay, probedAt + this.probeInterval);
+  }
+}
+
+/** Returns the number of ticks from one stamp to a later one, modulo `SHORT_STAMP_RANGE`. */
+function ticksBetween(earlier: number, later: number): number {
+  return (((later - earlier) % SHORT_STAMP_RANGE) + SHORT_STAMP_RANGE) % SHORT_STAMP_RANGE;
+}
+
+/**
+ * Number of probes before a link times out. At 30% packet loss, a round trip fails with probability 0.51, and 24 in a
+ * row fail with probability 10⁻⁷.
+ */
+const PROBES_PER_TIMEOUT = 24;

@@ -1,0 +1,362 @@
+// Decides which addresses a member dials (J8 to J11 in docs/reference/protocol.md). There are five reasons to dial:
+//
+//   Fixed peers   A configured peer has no link.
+//   Joining       The node has no link, or the user has asked it to join an address.
+//   Redirects     A full member that the node cannot reach otherwise has suggested other members.
+//   Growth        The node has fewer than `minNeighbors` healthy links. Random choices give a graph of small diameter.
+//   Healing       A seed or a lost member is unreachable. It may be on the other side of a partition.
+//
+// A node that does not choose its neighbors dials only fixed peers.
+
+import { setBounded } from '../collections.js';
+import type { Peers } from '../peers/peers.js';
+import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
+import { HandshakeFlag, MAX_REFERRALS } from '../protocol/link-packet.js';
+import type { MemberRecord, MemberState } from '../protocol/member.js';
+import type { Random } from '../protocol/random.js';
+import { type Contact, contactAt, type Dial, type Dialer, type DialPlan } from './dialer.js';
+import type { LinkState, MembershipContext } from './link-state.js';
+import type { LinkEnd, Links, MemberLink } from './links.js';
+import { minDegreeAfterShedding } from './shedding.js';
+
+/** The latest redirect on the way to a contact. */
+interface Redirect {
+  /** Address of the member that sent the redirect. */
+  readonly from: string;
+  /** The suggested addresses that have not been dialed yet. */
+  readonly referrals: string[];
+  readonly count: number;
+  /** Time to wait for each suggested member, in milliseconds. */
+  readonly timeout: number;
+  dueAt: number;
+}
+
+/** The addresses that a member may dial, and the schedule for dialing them. */
+export class NeighborSelection {
+  private seeds = new Map<string, Contact>();
+  /** The addresses that the user has asked this node to join, with the time at which the node stops trying. */
+  private readonly joins = new Map<string, { readonly contact: Contact; readonly until: number }>();
+  /** The addresses of failed members and of neighbors that timed out, with the least recently tried first. */
+  private readonly lost = new Map<string, Contact>();
+  /** Members that were reachable when a link ended. An isolated node needs them until `lost` has been filled. */
+  private readonly standby = new Map<string, Contact>();
+  private readonly fixed = new WeakMap<Peer, Contact>();
+  private readonly redirects = new Map<Contact, Redirect>();
+  private readonly random: Random;
+  private growAt = 0;
+  /** Number of rounds of growth since a link last began or ended. */
+  private growthRounds = 0;
+  private healAt = 0;
+  private isSeedsTurn = false;
+
+  constructor(
+    private readonly context: MembershipContext,
+    private readonly table: LinkState,
+    private readonly peers: Peers,
+    private readonly links: Links,
+    private readonly dialer: Dialer,
+  ) {
+    this.random = context.random.fork('neighbors');
+  }
+
+  setSeeds(addresses: readonly string[]): void {
+    const shuffled = this.sample(addresses, addresses.length);
+    this.seeds = new Map(shuffled.map((address) => [address, this.seeds.get(address) ?? this.identify(address)]));
+  }
+
+  join(addresses: readonly string[]): void {
+    const until = this.context.now + JOIN_DURATION_MS;
+    for (const address of addresses)
+      setBounded(this.joins, address, { contact: this.identify(address), until }, LIMITS.lostAddresses);
+  }
+
+  /** Returns whether a seed or an address that was passed to `join` belongs to this node's part of the cluster. */
+  hasReached(address: string): boolean {
+    const contacts = [this.seeds.get(address), this.joins.get(address)?.contact];
+    return contacts.some((contact) => contact !== undefined && this.isReached(contact));
+  }
+
+  get hasReachedSeed(): boolean {
+    return [...this.seeds.values()].some((seed) => this.isReached(seed));
+  }
+
+  /** Returns whether the user has asked for the contact, as a seed or in a call to `join`. */
+  isRequested(contact: Contact): boolean {
+    return this.seeds.get(contact.address) === contact || this.joins.get(contact.address)?.contact === contact;
+  }
+
+  /** Returns the addresses for a redirect: members with free capacity if any are known, and then neighbors. */
+  suggestMembers(): readonly string[] {
+    const { links, table } = this;
+    const spare = table.reachable.filter((record) => record.choosesNeighbors && this.hasCapacity(record));
+    const neighbors = [...links.all]
+      .filter((link) => links.isHealthy(link) && (table.recordOf(link.epoch)?.choosesNeighbors ?? !link.isFixed))
+      .map(({ peer }) => table.connections.addressOf(peer));
+    const preferred = this.sample(spare, MAX_REFERRALS - 1).map(({ address }) => address);
+    return [...new Set([...preferred, ...this.sample(neighbors, MAX_REFERRALS)])].slice(0, MAX_REFERRALS);
+  }
+
+  /** @param roundTrip The round-trip time to the member that sent the redirect, in milliseconds. */
+  onRedirected({ contact, peer, redirects }: Dial, referrals: readonly string[], roundTrip: number): void {
+    // If a partition heals, many nodes are redirected at once. Most need no link once the first link is known.
+    const delay = redirects === 0 && this.links.healthyCount > 0 ? MERGE_DELAY_MS : 0;
+    this.redirects.set(contact, {
+      from: this.table.connections.addressOf(peer),
+      referrals: redirects < MAX_REDIRECTS ? [...referrals] : [],
+      count: redirects + 1,
+      timeout: REFERRAL_TIMEOUT_MS + 3 * roundTrip,
+      dueAt: this.context.now + delay,
+    });
+  }
+
+  /** Records that a handshake has ended in a link or in a refusal that other members would repeat. */
+  onDecided({ contact }: Dial): void {
+    this.redirects.delete(contact);
+  }
+
+  onLinkUp(): void {
+    this.growthRounds = 0;
+    this.growAt = Math.min(this.growAt, this.context.now + GROWTH_INTERVAL_MS);
+  }
+
+  /** Call this method while the member table still has the link. */
+  onLinkDown({ peer, epoch }: MemberLink, end: LinkEnd): void {
+    const { table } = this;
+    this.growthRounds = 0;
+    this.growAt = 0;
+    if (this.links.count === 0) this.healNow();
+    for (const record of this.sample(table.reachable, STANDBY_MEMBERS / 4))
+      if (record.choosesNeighbors)
+        setBounded(this.standby, record.address, contactAt(record.address, record.epoch), STANDBY_MEMBERS);
+    // The address that the neighbor advertises may be unreachable from this node, unlike the address of the link.
+    const record = table.recordOf(epoch);
+    if (end === 'timeout' && record?.choosesNeighbors === true && record.departure === undefined)
+      this.remember(contactAt(table.connections.addressOf(peer), epoch));
+  }
+
+  onMemberChanged({ address, epoch, choosesNeighbors }: MemberRecord, state: MemberState): void {
+    if (state === 'alive') {
+      for (const contact of [this.seeds.get(address), this.lost.get(address)])
+        if (contact !== undefined) contact.epoch = epoch;
+    } else if (state === 'left') {
+      for (const contacts of [this.lost, this.standby])
+        for (const contact of contacts.values()) if (contact.epoch === epoch) contacts.delete(contact.address);
+    } else if (choosesNeighbors) this.remember(contactAt(address, epoch));
+  }
+
+  /** Starts the handshakes that are due. Returns the time of the next call. */
+  poll(): number {
+    const { now } = this.context;
+    const next = this.dialFixedPeers();
+    if (!this.table.self.choosesNeighbors) return next;
+    const healthy = this.links.healthyCount;
+    if (now >= this.healAt) this.heal(healthy === 0);
+    return Math.min(next, this.dialJoins(), this.followRedirects(), this.grow(healthy), this.healAt);
+  }
+
+  private dialFixedPeers(): number {
+    const { peers, links, table } = this;
+    let next = Number.POSITIVE_INFINITY;
+    for (let at = 0; at < peers.configuredCount; at++) {
+      const peer = peers.at(at);
+      let contact = this.fixed.get(peer);
+      if (contact === undefined) this.fixed.set(peer, (contact = contactAt(table.connections.addressOf(peer))));
+      const link = links.find(peer) ?? links.findByEpoch(contact.epoch ?? '');
+      if (link !== undefined) Object.assign(contact, contactAt(contact.address, link.epoch));
+      if (link !== undefined || contact.epoch === table.self.epoch) continue;
+      if (this.context.now >= contact.retryAt)
+        this.dialer.start(peer, { contact, flags: HandshakeFlag.fixed, redirects: 0, isUrgent: !contact.outcome });
+      next = Math.min(next, contact.retryAt);
+    }
+    return next;
+  }
+
+  private dialJoins(): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (const { contact, until } of this.joins.values()) {
+      if (this.context.now >= until || this.isReached(contact)) continue;
+      if (this.isDue(contact)) this.dial(contact);
+      next = Math.min(next, Math.max(contact.retryAt, this.context.now + GROWTH_INTERVAL_MS));
+    }
+    return next;
+  }
+
+  /** Dials the suggested members one by one. If none of them responds, insists on a link to the full member. */
+  private followRedirects(): number {
+    const { now } = this.context;
+    let next = Number.POSITIVE_INFINITY;
+    for (const [contact, redirect] of this.redirects) {
+      if (this.isReached(contact)) this.redirects.delete(contact);
+      else if (now >= redirect.dueAt) {
+        const referral = redirect.referrals.shift();
+        const flags = referral === undefined ? HandshakeFlag.essential : 0;
+        this.dial(contact, { flags, redirects: redirect.count }, referral ?? redirect.from);
+        redirect.dueAt = now + redirect.timeout;
+        if (referral === undefined) this.redirects.delete(contact);
+      }
+      if (this.redirects.has(contact)) next = Math.min(next, redirect.dueAt);
+    }
+    return next;
+  }
+
+  /** Dials one unreachable seed or lost member. A node without links dials several seeds, and does so more often. */
+  private heal(isAlone: boolean): void {
+    this.isSeedsTurn = !this.isSeedsTurn;
+    const [first, second] = this.isSeedsTurn || isAlone ? [this.seeds, this.lost] : [this.lost, this.seeds];
+    for (let count = isAlone ? PARALLEL_DIALS : 1; count > 0; count--) {
+      const contact = this.rotate(first) ?? (isAlone ? undefined : this.rotate(second));
+      if (contact !== undefined) this.dial(contact, { isUrgent: isAlone });
+    }
+    this.healAt = this.context.now + (isAlone ? MAX_ISOLATED_INTERVAL_MS : HEAL_INTERVAL_MS);
+  }
+
+  /** Makes the next `poll` dial the seeds. */
+  healNow(): void {
+    this.healAt = 0;
+  }
+
+  /** Returns the first contact that is due, and moves it to the end of its list. */
+  private rotate(contacts: Map<string, Contact>): Contact | undefined {
+    for (const contact of contacts.values()) {
+      if (!this.isDue(contact)) continue;
+      contacts.delete(contact.address);
+      contacts.set(contact.address, contact);
+      return contact;
+    }
+    return undefined;
+  }
+
+  /**
+   * Dials further neighbors. A node normally adds one link at a time, because other nodes are dialing it too. Rounds
+   * that bring no link become rarer, because the remaining members may be unreachable from this node.
+   */
+  private grow(healthy: number): number {
+    const { now, settings } = this.context;
+    const wanted = Math.min(settings.minNeighbors, settings.maxNeighbors);
+    if (healthy >= wanted) return Number.POSITIVE_INFINITY;
+    if (now < this.growAt) return this.growAt;
+    const isUrgent = this.growthRounds < URGENT_GROWTH_ROUNDS;
+    if (healthy + this.dialer.answeredCount < wanted) {
+      if (healthy > 0) this.addNeighbor(healthy, isUrgent);
+      else for (let count = isUrgent ? PARALLEL_DIALS : 1; count > 0; count--) this.reconnect(isUrgent);
+      this.growthRounds++;
+    }
+    const backoff = GROWTH_INTERVAL_MS * 2 ** Math.max(0, this.growthRounds - URGENT_GROWTH_ROUNDS);
+    const interval = Math.min(backoff, healthy === 0 ? MAX_ISOLATED_INTERVAL_MS : MAX_GROWTH_INTERVAL_MS);
+    this.growAt = now + Math.ceil(interval * (0.5 + this.random.fraction() / 2));
+    return this.growAt;
+  }
+
+  private addNeighbor(healthy: number, isUrgent: boolean): void {
+    const candidates = this.listCandidates();
+    const [spare] = this.sample(
+      candidates.filter((record) => this.hasCapacity(record)),
+      1,
+    );
+    if (spare !== undefined) return this.dial(contactAt(spare.address, spare.epoch), { isUrgent });
+    // The node may be in a small group that has just been cut off.
+    const standby = this.rotate(this.standby);
+    if (standby !== undefined) {
+      this.standby.delete(standby.address);
+      return this.dial(standby, { isUrgent });
+    }
+    // All members are full. One of them must make room, or this node would fail together with its only neighbor.
+    const [full] =
+      healthy < Math.min(2, minDegreeAfterShedding(this.context.settings)) ? this.sample(candidates, 1) : [];
+    if (full !== undefined)
+      this.dial(contactAt(full.address, full.epoch), { flags: HandshakeFlag.essential, isUrgent });
+  }
+
+  /** Dials a member on behalf of a node that has no healthy link. */
+  private reconnect(isUrgent: boolean): void {
+    const [record] = this.sample(this.listCandidates(), 1);
+    const contact = record
+      ? contactAt(record.address, record.epoch)
+      : (this.rotate(this.standby) ?? this.rotate(this.lost));
+    if (contact === undefined) return;
+    this.standby.delete(contact.address);
+    this.dial(contact, { flags: HandshakeFlag.essential, isUrgent });
+  }
+
+  /** Returns the reachable members that may become neighbors. */
+  private listCandidates(): readonly MemberRecord[] {
+    return this.table.reachable.filter(
+      ({ epoch, choosesNeighbors, departure }) =>
+        choosesNeighbors && departure === undefined && this.links.findByEpoch(epoch) === undefined,
+    );
+  }
+
+  private dial(contact: Contact, plan: Partial<DialPlan> = {}, address = contact.address): void {
+    const { connections, self } = this.table;
+    const peer = address === self.address ? undefined : connections.open(address);
+    contact.retryAt = this.context.now + this.dialer.timeout;
+    if (peer === undefined) return;
+    const link = this.links.find(peer);
+    if (link === undefined) this.dialer.start(peer, { contact, flags: 0, redirects: 0, isUrgent: true, ...plan });
+    else if (address === contact.address) contact.epoch = link.epoch;
+  }
+
+  /** Returns a new contact, with the epoch of the member that advertises the address, if any. */
+  private identify(address: string): Contact {
+    const { self, reachable } = this.table;
+    return contactAt(address, [self, ...reachable].find((record) => record.address === address)?.epoch);
+  }
+
+  private remember(contact: Contact): void {
+    const { lost } = this;
+    if (lost.size >= LIMITS.lostAddresses && !lost.has(contact.address)) this.context.outbox.onLimit?.('lostAddresses');
+    setBounded(lost, contact.address, contact, LIMITS.lostAddresses);
+  }
+
+  private isReached({ epoch }: Contact): boolean {
+    if (epoch === undefined) return false;
+    return (
+      epoch === this.table.self.epoch || this.links.findByEpoch(epoch) !== undefined || this.table.isReachable(epoch)
+    );
+  }
+
+  private isDue(contact: Contact): boolean {
+    return this.context.now >= contact.retryAt && !this.redirects.has(contact) && !this.isReached(contact);
+  }
+
+  private hasCapacity({ neighbors }: MemberRecord): boolean {
+    return neighbors.length < this.context.settings.maxNeighbors;
+  }
+
+  /** Returns up to `count` distinct items in random order. */
+  private sample<T>(items: readonly T[], count: number): readonly T[] {
+    const indexes = new Set<number>();
+    while (indexes.size < Math.min(count, items.length)) indexes.add(this.random.below(items.length));
+    return [...indexes].map((index) => items[index] as T);
+  }
+}
+
+/** Interval between attempts to reach a seed or a lost member, in milliseconds. */
+const HEAL_INTERVAL_MS = 2_500;
+
+/** Time for which a node keeps trying an address that was passed to `join`, in milliseconds. */
+const JOIN_DURATION_MS = 10_000;
+
+/** Number of addresses that a node without links dials at once. */
+const PARALLEL_DIALS = 3;
+
+/** Initial interval between rounds of growth, in milliseconds, and the number of rounds before it starts to double. */
+const GROWTH_INTERVAL_MS = 150;
+const URGENT_GROWTH_ROUNDS = 5;
+
+/** Maximum interval between rounds of growth, in milliseconds, for a node with links and for a node without any. */
+const MAX_GROWTH_INTERVAL_MS = 10_000;
+const MAX_ISOLATED_INTERVAL_MS = 500;
+
+/** Maximum number of members that are kept on standby. Each link that ends replaces a quarter of them. */
+const STANDBY_MEMBERS = 32;
+
+/** Number of redirects after which a node insists on a link. The members within this distance are probably all full. */
+const MAX_REDIRECTS = 10;
+
+/** Time to wait for a suggested member before dialing the next, in milliseconds, in addition to the round trips. */
+const REFERRAL_TIMEOUT_MS = 350;
+
+/** Time for which a node with links waits before it follows a redirect, in milliseconds. */
+const MERGE_DELAY_MS = 500;
