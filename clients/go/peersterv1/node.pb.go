@@ -4600,10 +4600,11 @@ type Route struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the destination node.
 	Destination string `protobuf:"bytes,1,opt,name=destination,proto3" json:"destination,omitempty"`
-	// The address (`ip:port`) of the peer to which packets for the destination are forwarded. This peer delivered the
-	// destination's newest rumor or, if there is no rumor yet, another packet from the destination.
+	// The address (`ip:port`) of the peer to which packets for the destination are forwarded. For a member, this peer is
+	// on a shortest path in the member graph. For any other node, it delivered the destination's newest rumor or, if
+	// there is no rumor yet, another packet from the destination.
 	NextHop string `protobuf:"bytes,2,opt,name=next_hop,json=nextHop,proto3" json:"next_hop,omitempty"`
-	// The ID of the rumor from which the route was learned, or 0 if the route was learned from another type of packet.
+	// The ID of the rumor from which the route was learned, or 0 if the route was not learned from a rumor.
 	RumorId       uint32 `protobuf:"varint,3,opt,name=rumor_id,json=rumorId,proto3" json:"rumor_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -108,7 +108,8 @@ type NodeServiceClient interface {
 	//     set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
 	//     message.
 	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
@@ -718,7 +719,8 @@ type NodeServiceServer interface {
 	//     set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
 	//     message.
 	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
 	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was

@@ -1592,11 +1592,12 @@ export interface Route {
   /** The name of the destination node. */
   destination: string;
   /**
-   * The address (`ip:port`) of the peer to which packets for the destination are forwarded. This peer delivered the
-   * destination's newest rumor or, if there is no rumor yet, another packet from the destination.
+   * The address (`ip:port`) of the peer to which packets for the destination are forwarded. For a member, this peer is
+   * on a shortest path in the member graph. For any other node, it delivered the destination's newest rumor or, if
+   * there is no rumor yet, another packet from the destination.
    */
   nextHop: string;
-  /** The ID of the rumor from which the route was learned, or 0 if the route was learned from another type of packet. */
+  /** The ID of the rumor from which the route was learned, or 0 if the route was not learned from a rumor. */
   rumorId: number;
 }
 
@@ -11554,7 +11555,8 @@ export const NodeServiceDefinition = {
      *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
      *   message.
      * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-     * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+     * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+     *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
      * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
@@ -12053,7 +12055,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
    *   message.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+   *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
@@ -12436,7 +12439,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   set, a private message has `topic` or `data`, or `min_replicas` is greater than 1 for a private or simple
    *   message.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
+   *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was

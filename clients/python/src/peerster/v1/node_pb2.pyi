@@ -2326,11 +2326,12 @@ class Route(google.protobuf.message.Message):
     destination: builtins.str
     """The name of the destination node."""
     next_hop: builtins.str
-    """The address (`ip:port`) of the peer to which packets for the destination are forwarded. This peer delivered the
-    destination's newest rumor or, if there is no rumor yet, another packet from the destination.
+    """The address (`ip:port`) of the peer to which packets for the destination are forwarded. For a member, this peer is
+    on a shortest path in the member graph. For any other node, it delivered the destination's newest rumor or, if
+    there is no rumor yet, another packet from the destination.
     """
     rumor_id: builtins.int
-    """The ID of the rumor from which the route was learned, or 0 if the route was learned from another type of packet."""
+    """The ID of the rumor from which the route was learned, or 0 if the route was not learned from a rumor."""
     def __init__(
         self,
         *,
