@@ -27,6 +27,7 @@ export {
   type EmbeddedSendOptions,
   type EmbeddedWaitOptions,
   type EmbeddedWatchOptions,
+  type MemberSummary,
   type Message,
   type PeerSummary,
   type RouteSummary,

@@ -10,12 +10,14 @@ import { formatAddress } from '../core/protocol/address.js';
 import { createContent, toPublicContent } from '../core/protocol/content.js';
 import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
+import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
 import { checkPrivateContent, validateAttributes } from '../core/protocol/validation.js';
 import { gapOf, type LogEntry, type LogEntryKind, type MessageLog, type SkippedRange } from '../core/rumors/log.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
+import { requireMembership } from '../node/control/node-control-base.js';
 import { listVersionVector } from '../node/control/version-vector.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
@@ -130,6 +132,12 @@ export interface PeerSummary {
   readonly lastHeard: Date | undefined;
   /** Whether the peer responds, as far as the existing traffic shows. The node sends no probes. */
   readonly reachability: 'reachable' | 'unreachable' | 'unknown';
+}
+
+/** An entry in the member list. */
+export interface MemberSummary extends Omit<Member, 'changedAt'> {
+  /** Time at which this node saw the member enter its current state. */
+  readonly changeTime: Date;
 }
 
 /** An entry in the routing table. */
@@ -360,6 +368,41 @@ export class EmbeddedNode implements AsyncDisposable {
       await this.savePeers();
       return wasPeer;
     });
+  }
+
+  /**
+   * Returns the members of the cluster, including this node, ordered by name. To follow changes, pass `member` to
+   * {@link EmbeddedNode.onEvent}.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership.
+   */
+  members(): readonly MemberSummary[] {
+    return withPublicErrors(() => this.udp.query(requireMembership))
+      .list()
+      .map(({ changedAt, ...member }) => ({ ...member, changeTime: new Date(this.udp.wallTime(changedAt)) }));
+  }
+
+  /**
+   * Joins a cluster through any of its members, and waits until one of them has accepted this node.
+   *
+   * @param seeds - One or more nodes, or their gossip addresses as `host:port`.
+   * @param options - The default `timeout` is 10,000 ms or three detection times, whichever is longer.
+   * @returns The addresses that have been reached.
+   * @throws {PeersterError} `INVALID_STATE` if either side runs without membership, `INVALID_ADDRESS`, `NAME_IN_USE`,
+   *   `TIMED_OUT` or `CLOSED`. After a timeout, the node keeps trying in the background.
+   */
+  join(seeds: NodeOrAddress | readonly NodeOrAddress[], options?: EmbeddedWaitOptions): Promise<readonly string[]> {
+    return withPublicErrors(() => this.udp.join([seeds].flat().map(addressOf), options));
+  }
+
+  /**
+   * Replaces all tags of this node.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership, `INVALID_REQUEST` if the tags are
+   *   invalid or too large, or `CLOSED`.
+   */
+  setTags(tags: Readonly<Record<string, string>>): void {
+    withPublicErrors(() => this.udp.command((node) => requireMembership(node).setTags(tags)));
   }
 
   /**

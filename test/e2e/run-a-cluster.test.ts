@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { createClusterKeyFile } from '../../src/node/cluster-key-file.js';
 import { findReadinessProblem } from '../../src/node/control/readiness.js';
-import { startUdpNode } from '../api/embedded-node/test-nodes.js';
+import { startNode, startUdpNode } from '../api/embedded-node/test-nodes.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -64,6 +64,16 @@ test('a node whose seeds do not resolve is not ready until Join reaches a member
   await expect(node.join([plain.info.gossipAddress])).rejects.toThrow('runs without membership');
   expect(await node.join([seed.info.gossipAddress])).toEqual([seed.info.gossipAddress]);
   expect(node.query(findReadinessProblem)).toBeUndefined();
+});
+
+test('an embedded node joins, updates its tags and leaves when it is closed', { timeout: 30_000 }, async () => {
+  const ann = await startNode('ann', { cluster: 'default' });
+  const bob = await startNode('bob', { join: [ann], tags: { role: 'worker' } });
+  await bob.join(ann);
+  bob.setTags({ role: 'leader' });
+  await expect.poll(() => ann.members()[1], POLL).toMatchObject({ name: 'bob', tags: { role: 'leader' } });
+  await bob.close();
+  expect(ann.members()[1]).toMatchObject({ state: 'left' });
 });
 
 test('only a node without a key warns about a public address', async () => {

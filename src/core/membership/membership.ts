@@ -12,7 +12,10 @@ export interface MembershipOptions {
   /** Addresses through which the node joins, in the format of `Connections`. */
   readonly seeds: readonly string[];
   readonly tags: Tags;
-  /** Whether this node is one of the seeds. A seed is ready without reaching another seed. */
+  /**
+   * Whether this node is one of the seeds or was started without any, and is therefore ready without reaching a seed.
+   * An empty `seeds` does not imply this, because the host names of the seeds may not resolve yet.
+   */
   readonly isSeed: boolean;
 }
 
@@ -78,7 +81,7 @@ export class Membership {
     return this.overlay.hasReached(address);
   }
 
-  /** Whether the node has reached a seed, is a seed itself, or has no seeds. */
+  /** Whether the node has reached a seed or is a seed itself. */
   get hasJoined(): boolean {
     return this.overlay.hasJoined;
   }

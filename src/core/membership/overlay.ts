@@ -84,7 +84,7 @@ export class Overlay implements LinkStateListener, Timer {
   }
 
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
-    this.isJoined ||= isSeed || addresses.length === 0;
+    this.isJoined ||= isSeed;
     this.selection.setSeeds(addresses);
     this.selection.healNow();
     if (addresses.length > 0) this.startChoosing();

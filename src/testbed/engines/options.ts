@@ -184,7 +184,7 @@ export function resolveNodeMembership(
   return {
     seeds: membership.seeds.filter((seed) => seed !== name),
     tags: validateTags({ ...membership.tags, ...tags }),
-    isSeed: membership.seeds.includes(name),
+    isSeed: membership.seeds.length === 0 || membership.seeds.includes(name),
   };
 }
 
