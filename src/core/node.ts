@@ -964,6 +964,10 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     return isAllowed;
   }
 
+  get overheadBytes(): number | undefined {
+    return this.host.overheadBytes;
+  }
+
   sizeOf(packet: Packet): number {
     return this.host.sizeOf(packet);
   }

@@ -5,11 +5,12 @@
 // As a protobuf tag, 0x07 has field number 0 and wire type 7, both of which are invalid. It cannot start a JSON text
 // either. Nodes of the EPFL course (CS-438) therefore fail to decode the datagram, whereas they would skip an unknown
 // field and accept the packet. The name has the same position in every format, so that a node can report a format that
-// it does not support, such as an encrypted payload.
+// it does not support. Only the encrypted datagrams that follow a hello omit the name (encryption/format.ts).
 
 import { CLUSTER_NAME_PATTERN, type ClusterHeader, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
 import type { NodeEvent } from '../core/protocol/events.js';
 import type { Peer } from '../core/protocol/peer.js';
+import { EncryptedFormat, type EncryptedKind, followsHello, kindByFormat } from './encryption/format.js';
 import { allocateDatagram } from './slab.js';
 
 export const CLUSTER_MARKER = 0x07;
@@ -36,8 +37,13 @@ export function withoutClusterHeader(datagram: Uint8Array): Uint8Array {
   return offset === 0 ? datagram : datagram.subarray(offset);
 }
 
+/** Returns the kind of a well-formed datagram of an encrypted cluster, or undefined for any other datagram. */
+export function encryptedKindOf(datagram: Uint8Array): EncryptedKind | undefined {
+  return datagram[0] === CLUSTER_MARKER ? kindByFormat(datagram) : undefined;
+}
+
 function headerEnd(datagram: Uint8Array): number {
-  if (datagram[0] !== CLUSTER_MARKER) return 0;
+  if (datagram[0] !== CLUSTER_MARKER || followsHello(datagram)) return 0;
   const length = datagram[2] ?? 0;
   const end = NAME_OFFSET + length;
   return length === 0 || length > MAX_CLUSTER_NAME_BYTES || end > datagram.length ? 0 : end;
@@ -56,20 +62,25 @@ export function withClusterHeader(packet: Uint8Array, cluster: string | undefine
 }
 
 /**
- * Checks whether a node in `cluster` may decode a datagram. Returns undefined if it may, and otherwise the event that
- * reports the drop.
+ * Checks whether a node in `cluster` may decode a datagram, or decrypt it if the node has a cluster key. Returns
+ * undefined if it may, and otherwise the event that reports the drop.
  */
 export function checkClusterHeader(
   datagram: Uint8Array,
   cluster: string | undefined,
   from: Peer,
+  hasKey = false,
 ): NodeEvent | undefined {
   const hasMarker = datagram[0] === CLUSTER_MARKER;
-  if (cluster === undefined ? !hasMarker : hasPlainHeader(datagram, cluster)) return undefined;
+  const isNameless = hasMarker && followsHello(datagram);
+  if (hasKey ? isNameless : cluster === undefined ? !hasMarker : hasPlainHeader(datagram, cluster)) return undefined;
   const header = readClusterHeader(datagram);
   const dropped = { kind: 'dropped', from, bytes: datagram.length } as const;
+  if (isNameless) return { ...dropped, reason: 'no-key' };
   if (header === undefined) return { ...dropped, reason: hasMarker ? 'malformed' : 'wrong-cluster' };
-  return { ...dropped, reason: header.cluster === cluster ? 'unknown-kind' : 'wrong-cluster', header };
+  if (header.cluster !== cluster) return { ...dropped, reason: 'wrong-cluster', header };
+  if (header.format === EncryptedFormat.hello) return hasKey ? undefined : { ...dropped, reason: 'no-key', header };
+  return { ...dropped, reason: header.format === PLAIN_FORMAT ? 'unencrypted' : 'unknown-kind', header };
 }
 
 function hasPlainHeader(datagram: Uint8Array, cluster: string): boolean {

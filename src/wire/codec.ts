@@ -28,7 +28,7 @@ import {
   treeStatus,
 } from '../core/protocol/packet.js';
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
-import { CLUSTER_MARKER, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
+import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
 import { type Fragment, isValidFragment } from './fragments.js';
 import {
   DATA_REPLY_FORMAT,
@@ -117,11 +117,12 @@ const MAX_LOOP_COPY_BYTES = 256;
  *
  * @param dialect The sender's dialect, which determines the field order of a PrivateMessage.
  * @returns The packet, or one of the drop reasons `oversize`, `malformed`, `bad-message-count`, `unknown-kind`,
- *   `bad-status` and `bad-fragment`.
+ *   `bad-status`, `bad-fragment` and `no-key`.
  */
 export function decode(bytes: Uint8Array, dialect: Dialect): WirePacket | DropReason {
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
   if (bytes[0] === CLUSTER_MARKER) {
+    if (encryptedKindOf(bytes) !== undefined) return 'no-key';
     const header = readClusterHeader(bytes);
     if (header?.format !== PLAIN_FORMAT) return header === undefined ? 'malformed' : 'unknown-kind';
   }

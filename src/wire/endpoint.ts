@@ -3,11 +3,13 @@
 // In each event-loop iteration, the host calls `onDatagram`, `execute` and `wake` any number of times, and then calls
 // `flush`. Outgoing packets are queued until the flush, so that one Status can acknowledge many datagrams and rumors
 // for the same peer can share a bundle. Data requests and replies bypass the queue. Packets that are too large for
-// the path to a peer are split and reassembled by path-layer.ts.
+// the path to a peer are split and reassembled by path-layer.ts. With a cluster key, every datagram then passes through
+// encryption/encryption-layer.ts.
 
 import { Node, type NodeOptions } from '../core/node.js';
 import { clusterHeaderBytes } from '../core/protocol/cluster.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
+import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
 import { Capability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
@@ -25,19 +27,32 @@ import {
   unbundle,
   type WirePacket,
 } from './codec.js';
-import { type EncryptionOptions, validateClusterKeys } from './encryption/cipher-suite.js';
+import type { EncryptionOptions } from './encryption/cipher-suite.js';
+import { EncryptionLayer } from './encryption/encryption-layer.js';
+import { ENCRYPTION_OVERHEAD_BYTES } from './encryption/format.js';
 import { counterLabelOf, type PacketCounters } from './packet-counters.js';
 import { PathLayer } from './path-layer.js';
 
 /** Wraps a `Node` with the codec, a send queue and packet counters, so that the host deals only with datagrams. */
 export class Endpoint implements Outbox {
   readonly node: Node;
+  readonly overheadBytes: number;
   private readonly sendQueue: SendQueue;
+  private readonly encryption: EncryptionLayer | undefined;
   private pathLayer: PathLayer | undefined;
 
   constructor(private readonly options: EndpointOptions) {
-    this.sendQueue = new SendQueue(options.host, options.counters, () => this.paths, options.cluster);
+    const { cluster, encryption, address } = options;
+    this.overheadBytes = datagramOverheadBytes(cluster, encryption !== undefined);
+    this.sendQueue = new SendQueue(
+      (packet, bytes, to) => this.sendWhole(packet, bytes, to),
+      () => this.paths,
+    );
     this.node = new Node({ ...options, outbox: this });
+    if (encryption === undefined) return;
+    if (cluster === undefined) throw invalidSetting('a cluster key requires a cluster name');
+    const transmit = this.transmit.bind(this);
+    this.encryption = new EncryptionLayer(this.node.context, { ...encryption, cluster, address, transmit });
   }
 
   /**
@@ -46,27 +61,50 @@ export class Endpoint implements Outbox {
    */
   onDatagram(bytes: Uint8Array, from: Peer, now: number): void {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
-    const rejection = checkClusterHeader(bytes, this.options.cluster, from);
-    if (rejection !== undefined) return this.emit(rejection);
+    if (this.encryption === undefined) {
+      const rejection = checkClusterHeader(bytes, this.options.cluster, from);
+      return rejection === undefined ? this.onPlaintext(bytes, from, bytes.length, now) : this.emit(rejection);
+    }
+    this.node.advanceTo(now);
+    const plaintext = this.encryption.receive(bytes, from);
+    if (plaintext?.length === 0) this.options.counters.countIn('encryption', bytes.length);
+    else if (plaintext !== undefined) this.onPlaintext(plaintext, from, bytes.length, now);
+  }
+
+  /** Decodes the contents of a datagram of `size` bytes and passes the packet to the node. */
+  private onPlaintext(bytes: Uint8Array, from: Peer, size: number, now: number): void {
     const packet = decode(bytes, this.node.peerDialect(from));
-    if (typeof packet === 'string') return this.drop(packet, from, bytes.length);
-    this.options.counters.countIn(counterLabelOf(packet), bytes.length);
+    if (typeof packet === 'string') return this.drop(packet, from, size);
+    this.options.counters.countIn(counterLabelOf(packet), size);
     if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
     this.node.advanceTo(now);
-    if (isPathPacket(packet)) receivePathPacket(this.node, this.paths, packet, from, bytes.length);
-    else receiveDatagram(this.node, packet, from, bytes.length);
+    if (isPathPacket(packet)) receivePathPacket(this.node, this.paths, packet, from, size);
+    else receiveDatagram(this.node, packet, from, size);
+  }
+
+  /** Sends an encoded packet in one datagram. */
+  private sendWhole(packet: WirePacket, bytes: Uint8Array, to: Peer): void {
+    if (this.encryption === undefined) this.transmit(withClusterHeader(bytes, this.options.cluster), to, packet);
+    else this.encryption.send(packet, bytes, to);
+  }
+
+  private transmit(datagram: Uint8Array, to: Peer, packet: WirePacket | undefined): void {
+    this.options.counters.countOut(packet === undefined ? 'encryption' : counterLabelOf(packet), datagram.length);
+    this.options.host.send(datagram, to);
   }
 
   private get paths(): PathLayer {
-    this.pathLayer ??= new PathLayer(this.node, (packet, to) =>
-      this.sendQueue.transmit(packet, encode(packet, 'course'), to),
-    );
+    this.pathLayer ??= new PathLayer(this.node, (packet, to) => this.sendWhole(packet, encode(packet, 'course'), to));
     return this.pathLayer;
   }
 
-  /** Replaces the cluster keys. Call this method within `execute`. Throws INVALID_SETTING for invalid keys. */
+  /** Replaces the cluster keys. Call this method within `execute`. Throws INVALID_SETTING if that is impossible. */
   setKeys(keys: readonly Uint8Array[]): void {
-    validateClusterKeys(keys);
+    if (this.encryption === undefined)
+      throw invalidSetting(
+        'cannot change the cluster keys of a node that started without a key; restart it with a key',
+      );
+    this.encryption.setKeys(keys);
   }
 
   /** Advances the node to `now`, runs `command` and returns its result. */
@@ -94,7 +132,7 @@ export class Endpoint implements Outbox {
   }
 
   sizeOf(packet: Packet): number {
-    return clusterHeaderBytes(this.options.cluster) + encodedSize(packet);
+    return this.overheadBytes + encodedSize(packet);
   }
 
   wants(kind: EventKind): boolean {
@@ -119,6 +157,11 @@ export class Endpoint implements Outbox {
   }
 }
 
+/** Returns the number of bytes by which a datagram is larger than the packet that it carries. */
+export function datagramOverheadBytes(cluster: string | undefined, isEncrypted: boolean): number {
+  return isEncrypted ? ENCRYPTION_OVERHEAD_BYTES : clusterHeaderBytes(cluster);
+}
+
 /**
  * Delivers each packet of a decoded datagram to a node. The datagram's size in `bytes` is attributed to the first
  * packet.
@@ -136,7 +179,9 @@ export function receivePathPacket(node: Node, paths: PathLayer, packet: PathPack
 }
 
 /** The services that an `Endpoint` requires from its host. */
-interface EndpointHost extends DatagramSender, Pick<Outbox, 'onLimit'> {
+interface EndpointHost extends Pick<Outbox, 'onLimit'> {
+  /** Sends a datagram. The host may retain the bytes but must not modify them, because they may go to several peers. */
+  send(datagram: Uint8Array, to: Peer): void;
   /**
    * Schedules a call to `wake` at `deadline` (monotonic milliseconds), replacing any previous request. Infinity cancels
    * the request. Waking up early is harmless.
@@ -152,11 +197,6 @@ interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
   /** Returns whether events of this kind have a listener. */
   readonly wants: (kind: EventKind) => boolean;
   readonly emit: (event: NodeEvent) => void;
-}
-
-interface DatagramSender {
-  /** Sends a datagram. The host may retain the bytes but must not modify them, because they may go to several peers. */
-  send(datagram: Uint8Array, to: Peer): void;
 }
 
 /**
@@ -184,7 +224,7 @@ export class BundlingQueue {
       else send(packet, to);
     }
     if (batches === undefined) return;
-    const maxBytes = node.settings.maxBundleBytes - clusterHeaderBytes(node.cluster);
+    const maxBytes = node.settings.maxBundleBytes - (node.context.outbox.overheadBytes ?? 0);
     batches.forEach((batch, to) =>
       sendBatch(batch, this.bundleBytesFor(batch, to, maxBytes), (datagram) => send(datagram, to)),
     );
@@ -204,7 +244,7 @@ export class BundlingQueue {
 /** Maximum size of the tag and the length that precede the contents of a bundle, in bytes. */
 const BUNDLE_HEADER_BYTES = 5;
 
-/** Queues outgoing packets in a `BundlingQueue`, then encodes, counts and sends them. */
+/** Queues outgoing packets in a `BundlingQueue`, then encodes and sends them. */
 export class SendQueue {
   private readonly queue: BundlingQueue;
   /**
@@ -216,11 +256,10 @@ export class SendQueue {
   private lastStatus: Packet | undefined;
   private lastStatusBytes: Uint8Array = new Uint8Array(0);
 
+  /** @param transmit Sends an encoded packet in one datagram. */
   constructor(
-    private readonly host: DatagramSender,
-    private readonly counters: PacketCounters,
+    private readonly transmit: (packet: WirePacket, bytes: Uint8Array, to: Peer) => void,
     private readonly paths: () => PathLayer,
-    private readonly cluster?: string,
   ) {
     this.queue = new BundlingQueue(paths);
   }
@@ -254,13 +293,6 @@ export class SendQueue {
     if (length <= SAFE_PACKET_BYTES || length <= this.paths().maxPacketBytes(to, length))
       this.transmit(packet, bytes, to);
     else this.paths().sendFragments(bytes, to);
-  }
-
-  /** Counts and sends one datagram. */
-  transmit(packet: WirePacket, bytes: Uint8Array, to: Peer): void {
-    const datagram = withClusterHeader(bytes, this.cluster);
-    this.counters.countOut(counterLabelOf(packet), datagram.length);
-    this.host.send(datagram, to);
   }
 
   private bytesOf(packet: Packet | Bundle, to: Peer, node: Node): Uint8Array {

@@ -1,6 +1,6 @@
 // Formats the output of `explain` as text, either as a one-line summary or as a field-by-field listing.
 
-import { type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
+import { type EncryptedDatagram, type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
 import { describeJsonMessage, type JsonPacket, parseJsonPacket } from './json-packets.js';
 
 const JSON_PACKET_LABEL = 'JSON packet (EPFL course, 2021 and later)';
@@ -18,10 +18,24 @@ const MAX_SUMMARY_CHARS = 40;
 /**
  * Formats a datagram on one line, for example `rumor { origin "A", id 1, text "Hello" }`, followed by any drop reason.
  */
-function formatDatagramSummary({ fields, disposition }: Explanation): string {
+function formatDatagramSummary({ fields, disposition, encrypted }: Explanation): string {
+  if (encrypted !== undefined) return describeEncrypted(encrypted);
   const text = fields.map(fieldSummary).join(', ');
   if (!disposition.dropped) return text;
   return `${text === '' ? '' : `${text}; `}${disposition.reason}: ${disposition.message}`;
+}
+
+const ENCRYPTED_LABELS: Readonly<Record<EncryptedDatagram['kind'], string>> = {
+  hello: 'encryption handshake, step 1 of 3: hello',
+  helloReply: 'encryption handshake, step 2 of 3: hello reply',
+  confirmation: 'encryption handshake, step 3 of 3: confirmation',
+  acknowledgment: 'encrypted acknowledgment',
+  data: 'encrypted packet',
+};
+
+function describeEncrypted({ kind, session, counter, packetBytes }: EncryptedDatagram): string {
+  const size = kind === 'data' ? ` of ${packetBytes} ${packetBytes === 1 ? 'byte' : 'bytes'}` : '';
+  return ENCRYPTED_LABELS[kind] + (session === undefined ? '' : `${size} (session ${session}, counter ${counter})`);
 }
 
 function fieldSummary({ name, number, value }: ExplainedField): string {
@@ -46,6 +60,13 @@ function truncate(text: string): string {
 export function formatExplanation(explanation: Explanation): readonly string[] {
   const heading = `${explanation.bytes} ${explanation.bytes === 1 ? 'byte' : 'bytes'}`;
   if (explanation.json !== undefined) return [heading, ...jsonLines(explanation.json)];
+  if (explanation.encrypted !== undefined)
+    return [
+      heading,
+      ...headerLines(explanation),
+      describeEncrypted(explanation.encrypted),
+      'not checked: only a node with the cluster key can verify this datagram',
+    ];
   return [
     heading,
     ...headerLines(explanation),

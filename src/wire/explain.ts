@@ -7,8 +7,18 @@ import type { DropReason } from '../core/protocol/events.js';
 import { FRAGMENT_DATA_BYTES, LIMITS } from '../core/protocol/limits.js';
 import type { Dialect } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validation.js';
-import { CLUSTER_MARKER, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
+import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
 import { decode, isPathPacket, unbundle, type WirePacket } from './codec.js';
+import {
+  COUNTER_BYTES,
+  DATA_HEADER_BYTES,
+  ENCRYPTION_OVERHEAD_BYTES,
+  EncryptedFormat,
+  type EncryptedKind,
+  followsHello,
+  PREFIX_BYTES,
+  readUint32,
+} from './encryption/format.js';
 import { findField, isMessageName, type KnownField, type MessageName } from './explain-schema.js';
 import { MAX_FRAGMENTS } from './fragments.js';
 import { type JsonPacket, parseJsonPacket } from './json-packets.js';
@@ -19,6 +29,8 @@ export interface Explanation {
   readonly bytes: number;
   /** The cluster header, if the datagram has one. Only the members of that cluster accept the datagram. */
   readonly header?: ClusterHeader;
+  /** The visible part of a datagram of an encrypted cluster. Such a datagram has no `fields`. */
+  readonly encrypted?: EncryptedDatagram;
   /** The fields of the datagram, up to the first parse error. */
   readonly fields: readonly ExplainedField[];
   /** The dialect in which the datagram was decoded. */
@@ -32,12 +44,22 @@ export interface Explanation {
   readonly json?: JsonPacket;
 }
 
+/** What an observer without the session's keys can read. The optional fields are absent from handshake datagrams. */
+export interface EncryptedDatagram {
+  readonly kind: EncryptedKind;
+  /** The ID under which the receiver stores the session, as 8 hexadecimal digits. */
+  readonly session?: string;
+  readonly counter?: number;
+  /** Size of the encrypted packet, in bytes. */
+  readonly packetBytes?: number;
+}
+
 /**
  * Whether a node would accept or drop a datagram, judging only by the datagram's bytes. Checks that depend on what the
  * node has received before are not applied.
  */
 type Disposition =
-  | { readonly dropped: false; readonly kind: WirePacket['kind'] }
+  | { readonly dropped: false; readonly kind: WirePacket['kind'] | 'encrypted' }
   | { readonly dropped: true; readonly reason: DropReason; readonly message: string };
 
 /** Parses any bytes as a datagram and never throws. `dialect` determines the field order of a PrivateMessage. */
@@ -45,6 +67,12 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   const parser = new DatagramParser(bytes, dialect);
   const oversize = bytes.length > LIMITS.datagramBytes;
   const header = readClusterHeader(bytes);
+  const encrypted = oversize ? undefined : readEncrypted(bytes);
+  if (encrypted !== undefined) {
+    const unreadable = { fields: [], dialect, senderDialect: null, capabilities: 0 };
+    const disposition = { dropped: false, kind: 'encrypted' } as const;
+    return { bytes: bytes.length, ...(header !== undefined && { header }), encrypted, ...unreadable, disposition };
+  }
   const headerError = oversize ? undefined : findHeaderError(bytes, header);
   const fields = oversize || headerError !== undefined ? [] : parser.packet();
   const packet = headerError?.reason ?? decode(bytes, dialect);
@@ -62,11 +90,30 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   };
 }
 
+function readEncrypted(bytes: Uint8Array): EncryptedDatagram | undefined {
+  const kind = encryptedKindOf(bytes);
+  if (kind !== 'data' && kind !== 'acknowledgment') return kind && { kind };
+  const counterAt = DATA_HEADER_BYTES - COUNTER_BYTES;
+  const session = toHex(bytes.subarray(PREFIX_BYTES, counterAt));
+  return {
+    kind,
+    session,
+    counter: readUint32(bytes, counterAt),
+    packetBytes: bytes.length - ENCRYPTION_OVERHEAD_BYTES,
+  };
+}
+
 function findHeaderError(
   bytes: Uint8Array,
   header: ClusterHeader | undefined,
 ): (Disposition & { dropped: true }) | undefined {
   if (bytes[0] !== CLUSTER_MARKER || header?.format === PLAIN_FORMAT) return undefined;
+  if (followsHello(bytes) || header?.format === EncryptedFormat.hello)
+    return {
+      dropped: true,
+      reason: 'malformed',
+      message: `an encrypted datagram of format ${bytes[1]} cannot have ${bytes.length} bytes`,
+    };
   return header === undefined
     ? {
         dropped: true,

@@ -23,7 +23,9 @@ export const COUNTER_LABELS = {
   keepalive: 'keepalive',
   fragment: 'fragment',
   pathProbe: 'path_probe',
-} as const satisfies Record<WirePacket['kind'], string>;
+  /** The datagrams of an encrypted cluster that carry no packet: handshakes and acknowledgments. */
+  encryption: 'encryption',
+} as const satisfies Record<WirePacket['kind'] | 'encryption', string>;
 
 /**
  * Returns the counter label for a packet. The two most frequent kinds bypass the table, because a property lookup with

@@ -12,6 +12,7 @@ import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { TimeQueue } from '../../src/testbed/engines/time-queue.js';
 import { DROP } from '../../src/testbed/scenario/links/link-rule.js';
+import type { EncryptionOptions } from '../../src/wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../src/wire/endpoint.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { LinkRules } from './link-rules.js';
@@ -133,6 +134,7 @@ interface MemoryNodeOptions {
    */
   readonly start?: number;
   readonly strategy?: NodeOptions['strategy'];
+  readonly encryption?: EncryptionOptions;
 }
 
 /** A node in a `MemoryNetwork`. It provides an `Endpoint` with a virtual clock, socket and disk. */
@@ -143,7 +145,7 @@ export class MemoryNode {
   disk: MemoryDisk | undefined;
   /** Listener that receives every event of the node. */
   onEvent: ((event: NodeEvent) => void) | undefined;
-  private readonly endpoint: Endpoint;
+  readonly endpoint: Endpoint;
   private isFlushScheduled = false;
   private isStopped = false;
   /** Time of the next scheduled wake-up. Superseded wake-ups stay in the queue and are ignored. */
@@ -218,12 +220,21 @@ export class MemoryNode {
     this.scheduleFlush();
   }
 
-  private makeEndpoint({ name, index, peers, settings: changes, strategy, start }: MemoryNodeOptions): Endpoint {
+  private makeEndpoint({
+    name,
+    index,
+    peers,
+    settings: changes,
+    strategy,
+    start,
+    encryption,
+  }: MemoryNodeOptions): Endpoint {
     const { network, address } = this;
     return new Endpoint({
       name,
       simple: false,
       cluster: network.cluster,
+      encryption,
       settings: settings(changes ?? {}),
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),

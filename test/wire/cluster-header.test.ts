@@ -67,7 +67,7 @@ describe('the cluster header', () => {
     ['a prefix of its name', 'red2', RED, 'wrong-cluster', 'the same -cluster'],
     ['no header', 'red', RUMOR, 'wrong-cluster', 'start the sender with -cluster=red'],
     ['a header outside a cluster', undefined, RED, 'wrong-cluster', 'start this node with -cluster=red'],
-    ['an unknown format', 'red', RED.with(1, 2), 'unknown-kind', 'format 2'],
+    ['an unknown format', 'red', RED.with(1, 9), 'unknown-kind', 'format 9'],
     ['a truncated header', 'red', RED.subarray(0, 5), 'malformed', undefined],
     ['an invalid name', 'red', RED.with(4, 10), 'malformed', undefined],
     ['two headers', 'red', withClusterHeader(RED, 'red'), 'malformed', undefined],
@@ -108,7 +108,7 @@ describe('the cluster header', () => {
     const explanation = explain(RED, 'course');
     expect(explanation.fields).toMatchObject([{ name: 'rumor', offset: 6 }]);
     expect(formatExplanation(explanation).at(-1)).toBe('accepted in cluster "red": rumor');
-    expect(explain(RED.with(1, 2), 'course').disposition).toMatchObject({ reason: 'unknown-kind' });
+    expect(explain(RED.with(1, 9), 'course').disposition).toMatchObject({ reason: 'unknown-kind' });
   });
 
   test('a datagram with the header is not a JSON packet', () => {

@@ -21,7 +21,6 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { type Bundle, decode, encode, encodedSize, unbundle } from '../../src/wire/codec.js';
 import { SendQueue, sendBatch } from '../../src/wire/endpoint.js';
-import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { fromHex } from './support/hex.js';
 
@@ -93,7 +92,7 @@ test.each([
   'SendQueue forwards just the rumor, in canonical encoding, from a datagram with %s, and re-encodes it only if necessary',
   (_, hex) => {
     const [received, sent] = [fromHex(hex), [] as Uint8Array[]];
-    const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters(), expect.unreachable);
+    const queue = new SendQueue((_packet, bytes) => sent.push(bytes), expect.unreachable);
     const packet = decode(received, 'course') as Rumor;
     queue.cacheReceived(packet, received);
     queue.add(packet, { host: '', port: 1 });
@@ -143,11 +142,7 @@ test('a node replies to a search with its matching files and one-based chunk num
 
 test('SendQueue sends file blocks immediately, and sends other packets in order when it is flushed', () => {
   const sent: unknown[] = [];
-  const queue = new SendQueue(
-    { send: (bytes) => sent.push(decode(bytes, 'course')) },
-    new PacketCounters(),
-    expect.unreachable,
-  );
+  const queue = new SendQueue((_packet, bytes) => sent.push(decode(bytes, 'course')), expect.unreachable);
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));
   const others = [status([want('A', 2)]), rumor('A', 1, 'x'), status([want('A', 3)]), rumor('A', 2, 'y')];
   for (const packet of [...others, block]) queue.add(packet, { host: '', port: 1 });

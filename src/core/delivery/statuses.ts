@@ -1,7 +1,6 @@
 // Helpers that decide what may be sent to a particular peer, given its dialect, capabilities and amplification budget.
 
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
-import { clusterHeaderBytes } from '../protocol/cluster.js';
 import type { Peer } from '../protocol/context.js';
 import {
   Capability,
@@ -86,8 +85,8 @@ export const MAX_CHEAP_STATUS_BYTES = 4_096;
  * Returns how many bytes of version vector entries may be sent to a peer in one Status. Traffic to an unvalidated peer
  * is capped, so the result leaves room for another Status or a short rumor when possible.
  */
-export function maxStatusBytesFor({ settings, peers, cluster }: NodeComponents, peer: Peer): number {
-  const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES - clusterHeaderBytes(cluster);
+export function maxStatusBytesFor({ settings, peers, context }: NodeComponents, peer: Peer): number {
+  const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES - (context.outbox.overheadBytes ?? 0);
   return Math.min(
     settings.maxStatusBytes,
     Math.max(0, budget - 2 * MAX_PROBE_BYTES, Math.min(budget, MAX_PROBE_BYTES - STATUS_HEADER_BYTES)),

@@ -13,7 +13,9 @@ export type { Connections, Peer, PeerList } from './peer.js';
 /** Receives all output of the core. The host may queue packets until the end of the event-loop iteration. */
 export interface Outbox {
   send(packet: Packet, to: Peer): void;
-  /** Returns the encoded size of a packet, including any cluster header, in bytes. */
+  /** Number of bytes that the cluster header or encryption adds to each datagram. The default is 0. */
+  readonly overheadBytes?: number | undefined;
+  /** Returns the encoded size of a packet, including `overheadBytes`, in bytes. */
   sizeOf(packet: Packet): number;
   /**
    * Returns whether events of this kind have a listener. Callers check this first to avoid allocating unused events.

@@ -18,6 +18,17 @@ export const LIMITS = {
   /** Maximum number of fragments of incomplete packets that a node stores for all other senders together. */
   unvalidatedFragments: 512,
   /**
+   * Maximum number of addresses with which a node has encrypted sessions or handshakes. The address that has been
+   * silent the longest is evicted first.
+   */
+  encryptedPeers: 8_192,
+  /** Maximum number of packets for one peer that wait for an encrypted session. The oldest packet is dropped first. */
+  handshakePackets: 256,
+  /** Maximum size of the packets for all peers together that wait for an encrypted session, in bytes. */
+  handshakeBytes: 16_777_216,
+  /** Maximum number of handshakes that a node accepts within 20 seconds. It stores each one to detect replays. */
+  recentHandshakes: 65_536,
+  /**
    * Maximum length of a node name or a file name, in UTF-8 bytes. Every Status carries node names, so this limit keeps
    * each entry of the version vector within a few hundred bytes.
    */

@@ -189,6 +189,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
    * @throws INVALID_SETTING if the keys are invalid or the node was started without a key.
    */
   setClusterKeys(keys: readonly Uint8Array[]): void {
+    // Check now, because the change is deferred while the node is paused.
     validateClusterKeys(keys);
     this.runOrDefer(() => this.endpoint.setKeys(keys));
   }

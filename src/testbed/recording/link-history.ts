@@ -140,6 +140,7 @@ const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
   'handshake',
   'keepalive',
   'path_probe',
+  'encryption',
 ]);
 
 /**

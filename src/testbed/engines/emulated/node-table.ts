@@ -30,6 +30,8 @@ export interface DatagramInTransit {
   readonly datagram: Datagram;
   /** The datagram as it was sent. It differs from `datagram` if a fault corrupted the datagram. */
   readonly sent: Datagram;
+  /** The packet inside an encrypted datagram. The receiver uses this object if the datagram is authentic. */
+  readonly content: WirePacket | undefined;
   /** Size of the sent datagram in bytes, excluding IP and UDP headers. */
   readonly bytes: number;
   /**

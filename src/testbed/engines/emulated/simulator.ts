@@ -7,7 +7,8 @@
 //
 // A node is either the protocol core of `peerster node`, which has no clock of its own, or a stdio node. Packets are
 // immutable, so they normally travel as objects. They are encoded only if an observer or an external program needs the
-// bytes, which does not change the run.
+// bytes, which does not change the run. In an encrypted network, the bytes pass through the same encryption layer as on
+// real sockets, and the object travels beside them so that the receiver need not decode them.
 //
 // Invariants:
 //
@@ -15,7 +16,7 @@
 // - A node that is not up runs no steps, except to finish a graceful leave. Its inputs are deferred or dropped.
 
 import type { Node } from '../../../core/node.js';
-import { clusterHeaderBytes } from '../../../core/protocol/cluster.js';
+import { formatAddress } from '../../../core/protocol/address.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { SAFE_PACKET_BYTES } from '../../../core/protocol/limits.js';
@@ -23,7 +24,14 @@ import type { Packet } from '../../../core/protocol/packet.js';
 import { checkClusterHeader, withClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
-import { BundlingQueue, isDataPacket, receiveDatagram, receivePathPacket } from '../../../wire/endpoint.js';
+import { EncryptionLayer } from '../../../wire/encryption/encryption-layer.js';
+import {
+  BundlingQueue,
+  datagramOverheadBytes,
+  isDataPacket,
+  receiveDatagram,
+  receivePathPacket,
+} from '../../../wire/endpoint.js';
 import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
 import { PathLayer } from '../../../wire/path-layer.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
@@ -34,6 +42,7 @@ import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
 import { TimeQueue } from '../time-queue.js';
+import { emulateEncryption } from './emulated-cipher.js';
 import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
@@ -99,6 +108,7 @@ export abstract class Simulator implements Outbox {
   private readonly outgoing = new BundlingQueue(() => this.paths);
   /** The path layers of the few nodes that have sent or received a large packet. */
   private readonly pathLayers = new WeakMap<Node, PathLayer>();
+  private readonly encryptionLayers = new WeakMap<Node, EncryptionLayer>();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
   /** Observers of raw datagrams. If there are any, all datagrams are encoded to bytes. */
@@ -106,10 +116,12 @@ export abstract class Simulator implements Outbox {
   private readonly format: DatagramFormat;
   private readonly behavior: LinkBehavior;
   readonly hasPrograms: boolean;
+  readonly overheadBytes: number;
 
   constructor(protected readonly options: EmulatedOptions) {
     const { seed, settings, links, audit, storage, programs } = options;
     this.behavior = options.behavior;
+    this.overheadBytes = datagramOverheadBytes(options.cluster, options.encrypted === true);
     this.hasPrograms = options.createStdioNodes !== undefined;
     this.nodes = new EmulatedNodeTable(settings);
     this.links = new LinkTable(links);
@@ -195,24 +207,25 @@ export abstract class Simulator implements Outbox {
    * Handles the arrival of a datagram. A paused node buffers datagrams like a socket, and a crashed node drops them.
    */
   protected arrive(arrival: DatagramInTransit): void {
-    const { to, from, datagram, sent, bytes } = arrival;
+    const { to, from, datagram, sent, content, bytes } = arrival;
     const node = this.nodes.at(to);
     if (node.state === 'paused' && (node.deferred ??= new DeferredInputs()).datagrams.length < MAX_BUFFERED_DATAGRAMS)
       node.deferred.datagrams.push(arrival);
-    if (node.state === 'up' || this.leaving.has(to)) this.deliver(to, from, datagram, bytes, sent);
+    if (node.state === 'up' || this.leaving.has(to)) this.deliver(to, from, datagram, bytes, sent, content);
   }
 
   /** Delivers a datagram to a node immediately. `sent` is the datagram before any corruption. */
-  deliver(to: number, from: number, datagram: Datagram, bytes: number, sent = datagram): void {
+  deliver(to: number, from: number, datagram: Datagram, bytes: number, sent = datagram, content?: WirePacket): void {
     const node = this.nodes.at(to);
     const { core, program } = node;
     this.events++;
     this.extraWork += bytes * COSTS.deliveredByte;
     for (const observer of this.datagramObservers)
       observer.arrived?.(this.now, from, to, datagram as Uint8Array, sent as Uint8Array, datagram !== sent);
-    if (datagram === sent) countPacket(node.counters, 'countIn', datagram, bytes);
+    if (datagram === sent) countPacket(node.counters, 'countIn', content ?? datagram, bytes);
     this.current = to;
     const peer = this.peer(from);
+    if (this.options.encrypted === true) return this.deliverEncrypted(datagram as Uint8Array, content, peer);
     const packet = program === undefined && datagram instanceof Uint8Array ? this.read(datagram, peer, core) : datagram;
     if (packet === undefined) return;
     const { vectorVersion } = core;
@@ -220,6 +233,28 @@ export abstract class Simulator implements Outbox {
     if (program === undefined) this.receive(core, packet as WirePacket, peer, bytes);
     else program.receive(packet as Uint8Array, peer);
     this.finishStep(to, node, vectorVersion);
+  }
+
+  private deliverEncrypted(datagram: Uint8Array, content: WirePacket | undefined, from: Peer): void {
+    this.runStep(this.current, (core) => {
+      const isAuthentic = this.encryption.receive(datagram, from) !== undefined;
+      if (isAuthentic && content !== undefined) this.receive(core, content, from, datagram.length);
+    });
+  }
+
+  /** The encryption layer of the current node, which is created on first use. */
+  private get encryption(): EncryptionLayer {
+    const core = this.node(this.current);
+    let layer = this.encryptionLayers.get(core);
+    if (layer !== undefined) return layer;
+    layer = new EncryptionLayer(core.context, {
+      ...emulateEncryption(core.context.random.fork('encryption')),
+      cluster: core.cluster as string,
+      address: formatAddress(this.peer(this.current)),
+      transmit: (datagram, to, content) => this.transmit(datagram, to, datagram.length, content),
+    });
+    this.encryptionLayers.set(core, layer);
+    return layer;
   }
 
   private receive(core: Node, packet: WirePacket, from: Peer, bytes: number): void {
@@ -345,7 +380,7 @@ export abstract class Simulator implements Outbox {
   }
 
   sizeOf(packet: WirePacket): number {
-    return clusterHeaderBytes(this.options.cluster) + encodedSize(packet);
+    return this.overheadBytes + encodedSize(packet);
   }
 
   private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
@@ -356,25 +391,29 @@ export abstract class Simulator implements Outbox {
 
   /** Sends a packet in one datagram. `size` is the size of the packet without the cluster header. */
   private transmitWhole(packet: WirePacket, to: Peer, size: number): void {
-    const { cluster } = this.options;
-    if (this.datagramObservers.length === 0) return this.transmit(packet, to, clusterHeaderBytes(cluster) + size);
+    const { cluster, encrypted } = this.options;
+    if (encrypted === true) return this.encryption.send(packet, encode(packet, 'course'), to);
+    if (this.datagramObservers.length === 0) return this.transmit(packet, to, this.overheadBytes + size);
     const dialect = packet.kind === 'private' ? this.node(this.current).peerDialect(to) : 'course';
     const bytes = withClusterHeader(encode(packet, dialect), cluster);
     this.transmit(bytes, to, bytes.length);
   }
 
-  /** Puts a datagram from the current node on a link. `bytes` is the size without IP and UDP headers. */
-  transmit(datagram: Datagram, { port: to }: Peer, bytes: number): void {
+  /**
+   * Puts a datagram from the current node on a link. `bytes` is the size without IP and UDP headers, and `content` is
+   * the packet inside an encrypted datagram.
+   */
+  transmit(datagram: Datagram, { port: to }: Peer, bytes: number, content?: WirePacket): void {
     const { now, current: from } = this;
     const { core, counters } = this.nodes.at(from);
     for (const observer of this.datagramObservers) observer.sent?.(now, from, to, datagram as Uint8Array);
-    countPacket(counters, 'countOut', datagram, bytes);
-    this.invariants?.checkPacket(core, datagram, now);
+    countPacket(counters, 'countOut', content ?? datagram, bytes);
+    this.invariants?.checkPacket(core, content ?? datagram, now);
     for (let copies = 1 + this.behavior.extraCopies(from, to, now); copies > 0; copies--)
-      this.sendCopy(datagram, to, bytes);
+      this.sendCopy(datagram, to, bytes, content);
   }
 
-  private sendCopy(datagram: Datagram, to: number, bytes: number): void {
+  private sendCopy(datagram: Datagram, to: number, bytes: number, content: WirePacket | undefined): void {
     const { now, current: from, links, observers, behavior } = this;
     this.extraWork += COSTS.sentDatagram;
     this.sent.packets++;
@@ -383,8 +422,9 @@ export abstract class Simulator implements Outbox {
     const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram, this.options.cluster));
     if (observers.wantsPackets) {
-      const isBytes = datagram instanceof Uint8Array;
-      const kind = isBytes ? this.format.kindOf(datagram) : counterLabelOf(datagram);
+      const seen = content ?? datagram;
+      const isBytes = seen instanceof Uint8Array;
+      const kind = isBytes ? this.format.kindOf(seen) : counterLabelOf(seen);
       observers.onPacket(
         now,
         from,
@@ -392,8 +432,8 @@ export abstract class Simulator implements Outbox {
         kind,
         bytes,
         delay,
-        isBytes ? this.format.rumorsIn(datagram) : countRumors(datagram),
-        datagram,
+        isBytes ? this.format.rumorsIn(seen) : countRumors(seen),
+        seen,
       );
     }
     if (delay === DROP) return;
@@ -404,6 +444,7 @@ export abstract class Simulator implements Outbox {
       from,
       datagram: arriving,
       sent: datagram,
+      content,
       bytes,
       cuts: links.cutsOf(from, to),
     });
@@ -477,5 +518,6 @@ function countPacket(
 ): void {
   if (counters === undefined) return;
   const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : counterLabelOf(datagram);
-  if (kind !== 'unknown') counters[direction](kind, bytes); // Do not count datagrams that no node could decode.
+  // Do not count datagrams that no node could decode.
+  if (kind !== 'unknown' && kind !== 'encrypted') counters[direction](kind, bytes);
 }

@@ -5,7 +5,7 @@
 
 import { formatAddress } from '../../../core/protocol/address.js';
 import { simple, status } from '../../../core/protocol/packet.js';
-import { withoutClusterHeader } from '../../../wire/cluster-header.js';
+import { encryptedKindOf, withoutClusterHeader } from '../../../wire/cluster-header.js';
 import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { COUNTER_LABELS, type CounterLabel } from '../../../wire/packet-counters.js';
 import type { Course, DatagramFormat } from './course.js';
@@ -59,8 +59,13 @@ for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeo
   KIND_BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTER_LABELS[kind];
 }
 
-/** Returns the packet kind of a datagram without decoding it, or `unknown` if the first tag is not recognized. */
-export function datagramKind(bytes: Uint8Array): CounterLabel | 'unknown' {
+/**
+ * Returns the packet kind of a datagram without decoding it. Returns `encrypted` if the packet cannot be read without a
+ * key, and `unknown` if the first tag is not recognized.
+ */
+export function datagramKind(bytes: Uint8Array): CounterLabel | 'encrypted' | 'unknown' {
+  const encrypted = encryptedKindOf(bytes);
+  if (encrypted !== undefined) return encrypted === 'data' ? 'encrypted' : 'encryption';
   const datagram = withoutClusterHeader(bytes);
   const kind = KIND_BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
   return kind === 'status' && hasStrategyMessage(datagram) ? 'strategy_message' : kind;

@@ -53,6 +53,7 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
   fragment: 'rumor',
   status: 'status',
   path_probe: 'status',
+  encryption: 'status',
   private: 'private',
   route_request: 'private',
   route_reply: 'private',

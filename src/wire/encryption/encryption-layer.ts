@@ -1,0 +1,439 @@
+// Encrypts and authenticates every datagram of a node that has a cluster key. See "Encryption" in
+// docs/reference/protocol.md. Real sockets and the emulator both use this layer, below path-layer.ts.
+//
+// A node has one channel per peer address. A channel accepts datagrams in a few sessions and sends in one of them. The
+// first packet for an address waits for a handshake: hello, reply, confirmation and acknowledgment (handshake.ts).
+//
+// A node never replies to a datagram that it cannot decrypt, so a peer that has restarted or moved cannot say so. As in
+// WireGuard, timers find out instead. A receiver that has nothing to send acknowledges packets with an empty datagram,
+// and a sender that receives nothing starts a new handshake. The old session stays in use until the new session is
+// confirmed, so an unnecessary handshake loses nothing. Keys are replaced in the same way.
+//
+// Invariants:
+//
+// - Only this node's own packets and a fresh, authentic datagram change any state.
+// - Datagrams are accepted only from an address at which their sender has completed a handshake. A copy from any other
+//   address is dropped before it reaches the replay window, so the original is still accepted.
+
+import { bytesEqual } from '../../core/hashing/hash.js';
+import { formatAddress } from '../../core/protocol/address.js';
+import type { Context, Peer } from '../../core/protocol/context.js';
+import type { DropReason } from '../../core/protocol/events.js';
+import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
+import type { Timer } from '../../core/protocol/timers.js';
+import { checkClusterHeader, encryptedKindOf } from '../cluster-header.js';
+import type { WirePacket } from '../codec.js';
+import { type EncryptionOptions, validateClusterKeys } from './cipher-suite.js';
+import { DATA_HEADER_BYTES, PREFIX_BYTES, readUint32 } from './format.js';
+import { CONFIRMATION_HEADER_BYTES, type Confirmation, Handshaker, type Hello, type HelloReply } from './handshake.js';
+import type { ClusterKey, EncryptedSession } from './session.js';
+
+/** Time for which an acknowledgment waits for a packet that makes it unnecessary. */
+const ACK_DELAY_MS = 100;
+/** Minimum time between a node's last datagram and an acknowledgment. A keepalive per second avoids them all. */
+const ACK_INTERVAL_MS = 1_150;
+/** Time that is allowed for a round trip before a missing acknowledgment starts a handshake. */
+const ROUND_TRIP_MS = 450;
+/** Intervals between the first transmissions of a hello or a confirmation. The last interval repeats. */
+const RETRY_INTERVALS_MS = [100, 100, 200, 200, 400, 400, 500];
+/** Time for which a handshake is retried after the last packet that needed it. */
+const RETRY_PERIOD_MS = 1_500;
+/** Time for which a packet waits for a session, and for which a handshake waits for a reply after its last retry. */
+const MAX_WAIT_MS = 5_000;
+/** Time for which a reply to a relayed hello waits for a reply to the original hello. */
+const RELAY_DELAY_MS = 100;
+/** Time without an authentic datagram after which a node stops sending in a session. */
+const SEND_IDLE_MS = 120_000;
+/** Time without an authentic datagram after which a session ends. The peer has stopped using it by then. */
+const SESSION_IDLE_MS = 180_000;
+/** Resolution of all deadlines. It bounds how often the channels are scanned. */
+const TICK_MS = 50;
+
+/** Sessions per channel: one for each direction, and their predecessors, whose datagrams may be in transit. */
+const MAX_SESSIONS_PER_CHANNEL = 4;
+/** Even with the largest datagrams, a key stays within the usage limit of AES-GCM (RFC 8446, section 5.5). */
+const MAX_DATAGRAMS_PER_KEY = 2 ** 22;
+
+const NEVER = Number.POSITIVE_INFINITY;
+const NO_PLAINTEXT = new Uint8Array(0);
+
+interface EncryptionLayerOptions extends EncryptionOptions {
+  readonly cluster: string;
+  /** The address at which peers normally see this node, as `host:port`. */
+  readonly address: string;
+  /** Sends a datagram. `packet` is its content, or undefined for a handshake datagram or an acknowledgment. */
+  readonly transmit: (datagram: Uint8Array, to: Peer, packet: WirePacket | undefined) => void;
+  /** Number of datagrams after which a session ends. Its replacement starts at half of this number. */
+  readonly maxDatagramsPerKey?: number;
+}
+
+/** A packet that waits for a session, or that has been sent since the peer's last datagram. */
+interface PendingPacket {
+  readonly packet: WirePacket;
+  readonly bytes: Uint8Array;
+  readonly at: number;
+  /** The process that the packet was encrypted for, or undefined if the packet has not been sent. */
+  readonly sentTo: string | undefined;
+}
+
+/** A handshake that this node has started. It sends `hello` until it has a `confirmation` to send. */
+interface Handshake {
+  readonly hello: Hello;
+  /** A reply that waits for `RELAY_DELAY_MS`. */
+  relayedReply?: HelloReply;
+  confirmation?: Confirmation;
+  /** Number of transmissions of the current datagram. */
+  attempts: number;
+  /** Time of the next transmission. There is none after `retryUntil`, unless another packet needs the session. */
+  retryAt: number;
+  retryUntil: number;
+}
+
+/** The state for one peer address. Times are monotonic milliseconds. */
+class Channel {
+  sessions: EncryptedSession[] = [];
+  /** The session in which packets are sent. */
+  current: EncryptedSession | undefined;
+  handshake: Handshake | undefined;
+  readonly pending: PendingPacket[] = [];
+  heardAt = Number.NEGATIVE_INFINITY;
+  sentAt = Number.NEGATIVE_INFINITY;
+  /** Time at which received packets must be acknowledged. */
+  ackAt = NEVER;
+  /** Time by which the peer must have acknowledged the packets that were sent. */
+  answerBy = NEVER;
+  /** Whether the peer has missed `answerBy`, and may therefore have lost the session. */
+  isSilent = false;
+
+  constructor(
+    readonly peer: Peer,
+    readonly address: string,
+  ) {}
+
+  get deadline(): number {
+    const { handshake } = this;
+    if (handshake === undefined) return Math.min(this.ackAt, this.answerBy, this.heardAt + SESSION_IDLE_MS);
+    const { retryAt, retryUntil } = handshake;
+    return Math.min(this.ackAt, this.answerBy, retryAt <= retryUntil ? retryAt : retryUntil + MAX_WAIT_MS);
+  }
+}
+
+/** The sessions and handshakes of one node. The node must have been advanced to the current time before each call. */
+export class EncryptionLayer implements Timer {
+  private keys: readonly ClusterKey[] = [];
+  /** Channels by address. `Peer` objects cannot be the keys, because a host may intern an idle address again. */
+  private readonly channels = new Map<string, Channel>();
+  private readonly sessions = new Map<number, { readonly session: EncryptedSession; readonly channel: Channel }>();
+  private readonly handshaker: Handshaker;
+  private readonly maxDatagramsPerKey: number;
+  private pendingBytes = 0;
+  private armedFor = NEVER;
+
+  constructor(
+    private readonly context: Context,
+    private readonly options: EncryptionLayerOptions,
+  ) {
+    this.handshaker = new Handshaker(options.crypto, options.cluster, options.address, (name) => this.onLimit(name));
+    this.maxDatagramsPerKey = options.maxDatagramsPerKey ?? MAX_DATAGRAMS_PER_KEY;
+    this.setKeys(options.keys);
+  }
+
+  /**
+   * Replaces the cluster keys. Sessions that were derived from a removed key end, and channels move to the first key.
+   * Throws INVALID_SETTING for invalid keys.
+   */
+  setKeys(secrets: readonly Uint8Array[]): void {
+    validateClusterKeys(secrets);
+    this.keys = secrets.map(
+      (secret) => this.keys.find((key) => bytesEqual(key.secret, secret)) ?? this.handshaker.importKey(secret),
+    );
+    for (const channel of this.channels.values()) {
+      this.endSessions(channel, ({ parameters }) => !this.keys.includes(parameters.key));
+      if (channel.handshake?.hello.key !== this.keys[0]) channel.handshake = undefined;
+      if (this.needsHandshake(channel)) this.requestHandshake(channel);
+      this.schedule(channel);
+    }
+  }
+
+  /** Sends a packet, whose encoding is `bytes`, as soon as there is a session with the peer. */
+  send(packet: WirePacket, bytes: Uint8Array, to: Peer): void {
+    const channel = this.channelOf(to);
+    if (this.context.now - channel.heardAt > SEND_IDLE_MS) channel.current = undefined;
+    this.sendOrQueue(channel, packet, bytes, this.context.now);
+    if (this.needsHandshake(channel)) this.requestHandshake(channel);
+    this.schedule(channel);
+  }
+
+  /**
+   * Handles any datagram. Returns the encoded packet that the datagram carries, which is empty for a valid handshake
+   * datagram or acknowledgment. Returns undefined if the datagram was dropped, which an event has then reported.
+   */
+  receive(datagram: Uint8Array, from: Peer): Uint8Array | undefined {
+    const rejection = checkClusterHeader(datagram, this.options.cluster, from, true);
+    const result = rejection ?? this.dispatch(datagram, from);
+    if (result instanceof Uint8Array) return result;
+    this.context.outbox.emit(
+      typeof result === 'string' ? { kind: 'dropped', reason: result, from, bytes: datagram.length } : result,
+    );
+    return undefined;
+  }
+
+  fire(now: number): void {
+    this.armedFor = NEVER;
+    for (const channel of this.channels.values()) {
+      if (channel.deadline <= now) this.onDeadline(channel, now);
+      if (channel.handshake === undefined && now >= channel.heardAt + SESSION_IDLE_MS) this.close(channel);
+      else this.schedule(channel);
+    }
+  }
+
+  private dispatch(datagram: Uint8Array, from: Peer): Uint8Array | DropReason {
+    if (datagram.length > LIMITS.datagramBytes) return 'oversize';
+    const kind = encryptedKindOf(datagram);
+    if (kind === undefined) return 'malformed';
+    if (kind === 'hello') return this.onHello(datagram, from);
+    if (kind === 'helloReply') return this.onHelloReply(datagram, from);
+    const known = this.sessions.get(readUint32(datagram, PREFIX_BYTES));
+    if (known === undefined) return kind === 'confirmation' ? this.onFirstConfirmation(datagram, from) : 'no-session';
+    const { session, channel } = known;
+    if (this.context.now - session.heardAt > SESSION_IDLE_MS && session !== channel.current) return 'no-session';
+    if (channel.peer.host !== from.host || channel.peer.port !== from.port)
+      return kind === 'confirmation' ? 'no-session' : this.onOtherAddress(datagram, from, session);
+    const plaintext = session.open(datagram, kind === 'confirmation' ? CONFIRMATION_HEADER_BYTES : DATA_HEADER_BYTES);
+    if (typeof plaintext === 'string') return plaintext;
+    if (kind === 'confirmation') this.acknowledge(channel, session);
+    this.onAuthentic(channel, session, kind === 'data');
+    return plaintext;
+  }
+
+  /**
+   * Handles data from an address that its session is not bound to. A peer with several addresses can send from any of
+   * them, so the data is accepted if the same process has completed a handshake from that address too.
+   */
+  private onOtherAddress(datagram: Uint8Array, from: Peer, session: EncryptedSession): Uint8Array | DropReason {
+    const channel = this.channels.get(formatAddress(from));
+    if (channel?.current?.parameters.peerProcess !== session.parameters.peerProcess) return 'no-session';
+    const plaintext = session.open(datagram, DATA_HEADER_BYTES);
+    if (typeof plaintext !== 'string') this.onAuthentic(channel, channel.current, plaintext.length > 0);
+    return plaintext;
+  }
+
+  private onHello(hello: Uint8Array, from: Peer): Uint8Array | DropReason {
+    const reply = this.handshaker.answerHello(hello, formatAddress(from), this.keys, this.context.now);
+    if (typeof reply === 'string') return reply;
+    this.options.transmit(reply, from, undefined);
+    return NO_PLAINTEXT;
+  }
+
+  private onHelloReply(datagram: Uint8Array, from: Peer): Uint8Array | DropReason {
+    const channel = this.channels.get(formatAddress(from));
+    const handshake = channel?.handshake;
+    if (channel === undefined || handshake === undefined || handshake.confirmation !== undefined) return 'unsolicited';
+    const reply = this.handshaker.readReply(datagram, handshake.hello);
+    if (reply === undefined) return 'unsolicited';
+    if (reply.isDirect) this.confirm(channel, handshake, reply);
+    else if (handshake.relayedReply === undefined) {
+      // The hello passed through a NAT, or an attacker sent a copy from its own address and forwarded the reply.
+      // Confirming that reply would make the attacker's address the responder's peer, so prefer a direct reply.
+      handshake.relayedReply = reply;
+      handshake.retryAt = this.context.now + RELAY_DELAY_MS;
+      handshake.retryUntil = Math.max(handshake.retryUntil, handshake.retryAt);
+    }
+    this.schedule(channel);
+    return NO_PLAINTEXT;
+  }
+
+  private onFirstConfirmation(datagram: Uint8Array, from: Peer): Uint8Array | DropReason {
+    const session = this.handshaker.accept(datagram, formatAddress(from), this.keys, this.context.now);
+    if (typeof session === 'string') return session;
+    const channel = this.channelOf(from);
+    this.addSession(channel, session);
+    this.acknowledge(channel, session);
+    this.onAuthentic(channel, session, false);
+    return NO_PLAINTEXT;
+  }
+
+  /** Updates a channel after a fresh, authentic datagram. */
+  private onAuthentic(channel: Channel, session: EncryptedSession, hasPacket: boolean): void {
+    const { now } = this.context;
+    session.heardAt = channel.heardAt = now;
+    channel.answerBy = NEVER;
+    channel.isSilent = false;
+    if (hasPacket && channel.ackAt === NEVER)
+      channel.ackAt = Math.max(now + ACK_DELAY_MS, channel.sentAt + ACK_INTERVAL_MS);
+    const isAdopted = this.shouldSendIn(session, channel);
+    session.isConfirmed = true;
+    if (isAdopted) channel.current = session;
+    for (const { packet, bytes, at, sentTo } of this.takePending(channel, channel.pending.length))
+      if (isAdopted && sentTo !== session.parameters.peerProcess && now - at <= MAX_WAIT_MS)
+        this.sendOrQueue(channel, packet, bytes, at);
+    if (!this.needsHandshake(channel) || channel.handshake?.confirmation?.session === session)
+      channel.handshake = undefined;
+    this.schedule(channel);
+  }
+
+  /** Returns whether a session in which a datagram has just arrived should become the channel's current session. */
+  private shouldSendIn(session: EncryptedSession, { current }: Channel): boolean {
+    if (current === undefined) return true;
+    if (session.isConfirmed) return false;
+    // While two nodes have different first keys, each keeps sending in the session that has its own first key.
+    return session.isRecovery || session.parameters.key === this.keys[0] || current.parameters.key !== this.keys[0];
+  }
+
+  private sendOrQueue(channel: Channel, packet: WirePacket, bytes: Uint8Array, at: number): void {
+    const { current } = channel;
+    if (current !== undefined) {
+      this.transmit(channel, current, current.seal(bytes), packet);
+      if (channel.answerBy === NEVER && !channel.isSilent)
+        channel.answerBy = Math.max(this.context.now + ACK_DELAY_MS, channel.heardAt + ACK_INTERVAL_MS) + ROUND_TRIP_MS;
+    }
+    // A packet that was sent is kept too, in case the peer turns out to have restarted.
+    this.addPending(channel, { packet, bytes, at, sentTo: current?.parameters.peerProcess });
+  }
+
+  private acknowledge(channel: Channel, session: EncryptedSession): void {
+    this.transmit(channel, session, session.seal(NO_PLAINTEXT), undefined);
+  }
+
+  private transmit(channel: Channel, session: EncryptedSession, datagram: Uint8Array, packet?: WirePacket): void {
+    channel.sentAt = this.context.now;
+    channel.ackAt = NEVER;
+    if (session.sentCount >= this.maxDatagramsPerKey) this.endSessions(channel, (each) => each === session);
+    this.options.transmit(datagram, channel.peer, packet);
+  }
+
+  private addPending(channel: Channel, added: PendingPacket): void {
+    const { pending } = channel;
+    while (pending[0] !== undefined && this.context.now - pending[0].at > MAX_WAIT_MS) this.takePending(channel, 1);
+    if (pending.length >= LIMITS.handshakePackets && this.takePending(channel, 1)[0]?.sentTo === undefined)
+      this.onLimit('handshakePackets');
+    if (this.pendingBytes + added.bytes.length <= LIMITS.handshakeBytes) {
+      pending.push(added);
+      this.pendingBytes += added.bytes.length;
+    } else if (added.sentTo === undefined) this.onLimit('handshakeBytes');
+  }
+
+  /** Removes and returns the `count` oldest pending packets. */
+  private takePending({ pending }: Channel, count: number): readonly PendingPacket[] {
+    const taken = pending.splice(0, count);
+    for (const { bytes } of taken) this.pendingBytes -= bytes.length;
+    return taken;
+  }
+
+  private needsHandshake({ current, isSilent }: Channel): boolean {
+    if (current === undefined || isSilent) return true;
+    return current.parameters.key !== this.keys[0] || current.sentCount >= this.maxDatagramsPerKey / 2;
+  }
+
+  /** Starts a handshake, or keeps the current handshake going for another `RETRY_PERIOD_MS`. */
+  private requestHandshake(channel: Channel): void {
+    const { now } = this.context;
+    const handshake = channel.handshake ?? this.startHandshake(channel, now);
+    // After a pause in the retries, start again with the short intervals.
+    if (now > handshake.retryUntil && handshake.confirmation === undefined) handshake.attempts = 0;
+    handshake.retryUntil = now + RETRY_PERIOD_MS;
+    if (handshake.retryAt <= now) this.retry(channel, handshake);
+  }
+
+  private startHandshake(channel: Channel, retryUntil: number): Handshake {
+    const hello = this.handshaker.createHello(this.keys[0] as ClusterKey);
+    channel.handshake = { hello, attempts: 0, retryAt: this.context.now, retryUntil };
+    return channel.handshake;
+  }
+
+  /** Sends the datagram that a handshake is due to send. */
+  private retry(channel: Channel, handshake: Handshake): void {
+    const { hello, relayedReply, confirmation, attempts } = handshake;
+    if (confirmation === undefined && relayedReply !== undefined) return this.confirm(channel, handshake, relayedReply);
+    // The cookie may have expired, or the responder may have restarted.
+    if (confirmation !== undefined && attempts >= RETRY_INTERVALS_MS.length)
+      return this.retry(channel, this.startHandshake(channel, handshake.retryUntil));
+    const interval = RETRY_INTERVALS_MS[Math.min(handshake.attempts++, RETRY_INTERVALS_MS.length - 1)] as number;
+    handshake.retryAt = this.context.now + interval;
+    // Each confirmation has a new counter, so the responder can acknowledge a retransmission and ignore a replay.
+    const datagram = confirmation?.session.seal(NO_PLAINTEXT, confirmation.header) ?? hello.datagram;
+    this.options.transmit(datagram, channel.peer, undefined);
+  }
+
+  private confirm(channel: Channel, handshake: Handshake, reply: HelloReply): void {
+    const { now } = this.context;
+    const isRecovery = channel.current === undefined || channel.isSilent;
+    handshake.confirmation = this.handshaker.confirm(handshake.hello, reply, isRecovery, now);
+    handshake.attempts = 0;
+    handshake.retryUntil = now + RETRY_PERIOD_MS;
+    this.addSession(channel, handshake.confirmation.session);
+    this.retry(channel, handshake);
+  }
+
+  private onDeadline(channel: Channel, now: number): void {
+    if (channel.ackAt <= now && channel.current !== undefined) this.acknowledge(channel, channel.current);
+    if (channel.ackAt <= now) channel.ackAt = NEVER;
+    if (channel.answerBy <= now) {
+      channel.answerBy = NEVER;
+      channel.isSilent = true;
+      this.requestHandshake(channel);
+    }
+    const { handshake } = channel;
+    if (handshake === undefined) return;
+    if (now >= handshake.retryUntil + MAX_WAIT_MS) {
+      channel.handshake = undefined;
+      this.takePending(channel, channel.pending.length);
+    } else if (handshake.retryAt <= Math.min(now, handshake.retryUntil)) this.retry(channel, handshake);
+  }
+
+  private schedule(channel: Channel): void {
+    const deadline = Math.ceil(Math.max(channel.deadline, this.context.now) / TICK_MS) * TICK_MS;
+    if (deadline >= this.armedFor) return;
+    this.armedFor = deadline;
+    this.context.timers.arm(this, deadline);
+  }
+
+  private channelOf(peer: Peer): Channel {
+    const address = formatAddress(peer);
+    let channel = this.channels.get(address);
+    if (channel !== undefined) return channel;
+    if (this.channels.size >= LIMITS.encryptedPeers) {
+      this.close(leastRecentlyHeard(this.channels.values()));
+      this.onLimit('encryptedPeers');
+    }
+    this.channels.set(address, (channel = new Channel(peer, address)));
+    return channel;
+  }
+
+  private close(channel: Channel): void {
+    this.endSessions(channel, () => true);
+    this.takePending(channel, channel.pending.length);
+    this.channels.delete(channel.address);
+  }
+
+  private addSession(channel: Channel, session: EncryptedSession): void {
+    if (channel.sessions.length >= MAX_SESSIONS_PER_CHANNEL) {
+      const oldest = leastRecentlyHeard(channel.sessions.filter((each) => each !== channel.current));
+      this.endSessions(channel, (each) => each === oldest);
+    }
+    // IDs are random, so a collision is possible. The peer of the displaced session starts a new handshake.
+    const displaced = this.sessions.get(session.parameters.id);
+    if (displaced !== undefined) this.endSessions(displaced.channel, (each) => each === displaced.session);
+    channel.sessions.push(session);
+    this.sessions.set(session.parameters.id, { session, channel });
+  }
+
+  private endSessions(channel: Channel, shouldEnd: (session: EncryptedSession) => boolean): void {
+    for (const session of channel.sessions.filter(shouldEnd)) {
+      channel.sessions = channel.sessions.filter((each) => each !== session);
+      this.sessions.delete(session.parameters.id);
+      if (channel.current === session) channel.current = undefined;
+    }
+  }
+
+  private onLimit(name: LimitName): void {
+    this.context.outbox.onLimit?.(name);
+  }
+}
+
+/** Returns the entry that has been silent the longest. There must be at least one entry. */
+function leastRecentlyHeard<T extends { readonly heardAt: number }>(entries: Iterable<T>): T {
+  let oldest: T | undefined;
+  for (const entry of entries) if (oldest === undefined || entry.heardAt < oldest.heardAt) oldest = entry;
+  return oldest as T;
+}
