@@ -256,6 +256,9 @@ export class Node {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
     if (!hasValidEpochs(packet, this.cluster !== undefined)) return this.drop('bad-epoch', from);
+    // Member records travel only over links, so they must not make their sender a peer.
+    if (packet.kind === 'members')
+      return this.membership === undefined ? this.drop('wrong-mode', from) : this.membership.onUpdate(packet, from);
     if (this.membership?.overlay.isStray(from) === true) return this.drop('unsolicited', from);
     this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();

@@ -30,6 +30,7 @@ import {
 import { CLUSTER_FIELDS_TAG, clusterFieldsSize, readClusterFields, writeClusterFields } from './cluster-fields.js';
 import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
 import { type Fragment, isValidFragment } from './fragments.js';
+import { readMemberUpdate, writeMemberUpdate } from './member-message.js';
 import {
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
@@ -90,6 +91,7 @@ export const PACKET_FIELD_NUMBERS = {
   routeReply: 23,
   routeAck: 24,
   handshake: 25,
+  members: 26,
   fragment: 30,
   pathProbe: 31,
 } as const satisfies Record<WirePacket['kind'], number>;
@@ -178,6 +180,8 @@ function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
       return readStatus(reader, RUMOR_CODEC);
     case PACKET_FIELD_NUMBERS.bundle:
       return readBundle(reader);
+    case PACKET_FIELD_NUMBERS.members:
+      return readMemberUpdate(reader);
     case PACKET_FIELD_NUMBERS.tree:
       return readTreeStatus(reader);
     case PACKET_FIELD_NUMBERS.strategyMessage:
@@ -246,6 +250,8 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
       return writeStatus(packet, RUMOR_CODEC, target, offset);
     case 'bundle':
       return writeBundle(packet, target, offset);
+    case 'members':
+      return writeMemberUpdate(packet, target, offset);
     case 'tree':
       return writeTreeStatus(packet, target, offset);
     case 'strategyMessage':

@@ -18,6 +18,7 @@ export const COUNTER_LABELS = {
   strategyMessage: 'strategy_message',
   routeRequest: 'route_request',
   routeReply: 'route_reply',
+  members: 'members',
   routeAck: 'route_ack',
   handshake: 'handshake',
   keepalive: 'keepalive',

@@ -9,6 +9,8 @@ import type { Settings } from '../protocol/settings.js';
 /** The environment of the membership components. */
 export interface MembershipContext extends Context {
   readonly settings: Settings;
+  /** Current time, in Unix milliseconds. */
+  readonly wallTime: number;
   /** Time at which the node started, in Unix milliseconds. */
   readonly wallStartTime: number;
 }

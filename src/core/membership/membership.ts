@@ -1,7 +1,7 @@
 // Cluster membership, as the node and its host use it. The overlay maintains this node's links, and the member table
 // derives the state of every member from the links of all members. link-state.ts defines the boundary between them.
 
-import { type Member, type MemberState, type Tags, validateTags } from '../protocol/member.js';
+import { type Member, type MemberState, type MemberUpdate, type Tags, validateTags } from '../protocol/member.js';
 import type { Connections, Peer } from '../protocol/peer.js';
 import type { MembershipContext } from './link-state.js';
 import { MemberTable } from './member-table.js';
@@ -35,21 +35,26 @@ export class Membership {
 
   /** Returns one entry per name, including this node, in ascending order of name. */
   list(): readonly Member[] {
-    return this.table.list();
+    return this.table.members.list();
   }
 
   find(name: string): Member | undefined {
-    return this.table.find(name);
+    return this.table.members.find(name);
   }
 
   /** Returns the number of members in a state, including this node. */
   count(state: MemberState): number {
-    return this.table.count(state);
+    return this.table.members.count(state);
   }
 
   /** Returns the neighbor on a shortest path to a member, or undefined if no path leads to the member. */
   nextHopTo(name: string): Peer | undefined {
     return this.table.nextHopTo(name);
+  }
+
+  /** Processes a neighbor's member records. */
+  onUpdate(packet: MemberUpdate, from: Peer): void {
+    this.table.receive(packet, from);
   }
 
   /** This node's tags. */

@@ -117,6 +117,7 @@ function revealsOwnData(packet: Packet, own: string): boolean {
       return packet.entries.some(({ origin }) => origin === own);
     case 'strategyMessage':
       return true; // A strategy message is opaque, so assume that it may refer to any ID.
+    case 'members':
     case 'dataRequest':
     case 'dataReply':
     case 'searchRequest':

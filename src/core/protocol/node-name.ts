@@ -34,7 +34,8 @@ export function validateTestbedNodeName(name: string): string {
   return validateName(name);
 }
 
-function findNameError(name: string): string | undefined {
+/** Returns why a name is invalid, or undefined if it is valid. */
+export function findNameError(name: string): string | undefined {
   if (name === '') return 'must not be empty';
   if (name.search(UNPRINTABLE) >= 0) return 'must not contain control characters or line breaks';
   if (/\p{Cs}/u.test(name)) return 'must be well-formed Unicode';

@@ -6,6 +6,7 @@
 import type { ContentAttributes } from './content.js';
 import { LIMITS } from './limits.js';
 import type { LinkPacket } from './link-packet.js';
+import type { MemberUpdate } from './member.js';
 
 /** Any packet of the gossip protocol. */
 export type Packet =
@@ -14,6 +15,7 @@ export type Packet =
   | Status
   | TreeStatus
   | StrategyMessage
+  | MemberUpdate
   | PrivateMessage
   | DataRequest
   | DataReply

@@ -14,6 +14,7 @@ import {
   MIN_STAMP,
   SHORT_STAMP_RANGE,
 } from './link-packet.js';
+import { SUMMARY_RANGES } from './member.js';
 import { escapeInvisibleCharacters } from './names.js';
 import {
   type HistoryMessage,
@@ -59,6 +60,9 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       if (packet.history !== undefined && !isValidHistory(packet.history)) return 'bad-status';
       if (packet.name !== undefined && !isValidName(packet.name)) return 'bad-name';
       return packet.fingerprints?.ranges.every(hasValidBounds) === false ? 'bad-name' : undefined;
+    case 'members':
+      // The member table validates a record only if it is new, because most records arrive several times.
+      return packet.summary.length === 0 || packet.summary.length === SUMMARY_RANGES ? undefined : 'malformed';
     case 'simple':
       return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';
     case 'tree':

@@ -134,6 +134,7 @@ const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
   'data_reply',
   'search_request',
   'search_reply',
+  'members',
   'route_request',
   'route_reply',
   'route_ack',

@@ -56,6 +56,8 @@ const REPEATED_FIELDS = new Set([
   'want',
   'entries',
   'rumors',
+  'records',
+  'tags',
   'ranges',
   'keywords',
   'results',

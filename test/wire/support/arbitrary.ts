@@ -3,6 +3,7 @@
 
 import * as fc from 'fast-check';
 import { handshake, keepalive } from '../../../src/core/protocol/link-packet.js';
+import { memberAck, memberUpdate } from '../../../src/core/protocol/member.js';
 import {
   ALL_ORIGINS,
   dataReply,
@@ -30,6 +31,7 @@ import {
 import type { Bundle, PathPacket, WirePacket } from '../../../src/wire/codec.js';
 import { splitPacket } from '../../../src/wire/fragments.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
+import { DEPARTURES } from '../../../src/wire/member-message.js';
 import { pathProbe } from '../../../src/wire/message-format.js';
 
 /** Generates characters of every UTF-8 length, including boundary values and special code points. */
@@ -160,6 +162,26 @@ const history = fc
   .tuple(fc.constantFrom(...HISTORY_KINDS), fc.array(historyRange, { maxLength: 3 }), uint32, name, uint32)
   .map((fields) => historyStatus(...fields));
 
+const memberEpoch = fc.stringMatching(/^[0-9a-f]{16}$/);
+const memberRecord = fc.record(
+  {
+    name,
+    epoch: memberEpoch,
+    startedAt: fc.maxSafeNat(),
+    sequence: fc.maxSafeNat(),
+    address: name,
+    tags: fc.dictionary(fc.constantFrom('role', 'zone'), name, { noNullPrototype: true }),
+    neighbors: fc.array(memberEpoch, { maxLength: 3 }),
+    choosesNeighbors: fc.boolean(),
+    departure: fc.constantFrom(...DEPARTURES),
+  },
+  { noNullPrototype: true },
+);
+const members: fc.Arbitrary<Packet> = fc.oneof(
+  uint32.map(memberAck),
+  fc.tuple(uint32, fc.array(memberRecord, { maxLength: 3 }), fc.array(uint32)).map((fields) => memberUpdate(...fields)),
+);
+
 const pathPacket: fc.Arbitrary<PathPacket> = fc.oneof(
   fc.tuple(uint32, fc.option(bytes, { nil: undefined })).map((fields) => pathProbe(...fields)),
   fc.integer({ min: 1, max: 5_000 }).chain((size) => fc.constantFrom(...splitPacket(new Uint8Array(size).fill(size)))),
@@ -175,6 +197,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   extendedReply,
   bundle,
   tree,
+  members,
   routeRepair,
   history,
   fc.tuple(uint32, bytes, fc.option(extendedStatus, { nil: undefined })).map((fields) => strategyMessage(...fields)),

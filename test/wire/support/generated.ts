@@ -1,7 +1,10 @@
 // Converts packets to the types that ts-proto generates, so that tests can compare the codec with the generated code.
 
+import { hexToBytes } from '@noble/hashes/utils.js';
+import type { MemberRecord } from '../../../src/core/protocol/member.js';
 import type { Dialect, Packet, Rumor } from '../../../src/core/protocol/packet.js';
 import {
+  type MemberRecord as GeneratedMemberRecord,
   GossipPacket,
   type RumorMessage,
   type StatusPacket,
@@ -9,6 +12,7 @@ import {
 } from '../../../src/gen/peerster/v1/gossip.js';
 import type { WirePacket } from '../../../src/wire/codec.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
+import { DEPARTURES } from '../../../src/wire/member-message.js';
 import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/wire/rumor-signatures.js';
 
 /**
@@ -76,6 +80,11 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
     }
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
+    case 'members': {
+      const { id, ack, records, summary } = packet;
+      const members = { ...(id !== 0 && { id }), ...(ack !== 0 && { ack }), summary: [...summary] };
+      return { ...empty, members: { ...members, records: records.map(memberRecordOf) } };
+    }
     case 'tree':
       return { ...empty, tree: treeOf(packet) };
     case 'strategyMessage':
@@ -96,6 +105,19 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         },
       };
   }
+}
+
+function memberRecordOf({ choosesNeighbors, departure, ...record }: MemberRecord): GeneratedMemberRecord {
+  return {
+    ...record,
+    epoch: hexToBytes(record.epoch),
+    sequence: BigInt(record.sequence),
+    startedAt: BigInt(record.startedAt),
+    tags: Object.entries(record.tags).map(([key, value]) => ({ key, value })),
+    neighbors: hexToBytes(record.neighbors.join('')),
+    ...(choosesNeighbors && { choosesNeighbors }),
+    ...(departure !== undefined && { departure: DEPARTURES.indexOf(departure) }),
+  };
 }
 
 function rumorOf(packet: Rumor): RumorMessage {

@@ -116,6 +116,13 @@ export interface GossipPacket {
     | Handshake
     | undefined;
   /**
+   * Member records, or their acknowledgment. Sent only over a link between cluster members. This field is a Peerster
+   * extension.
+   */
+  members:
+    | MemberUpdate
+    | undefined;
+  /**
    * A piece of a packet that is too large for the path. Sent only to peers that have announced the fragments
    * capability, and to cluster members. This field is a Peerster extension.
    */
@@ -124,6 +131,71 @@ export interface GossipPacket {
     | undefined;
   /** A test of the datagram size that a path carries, or its acknowledgment. This field is a Peerster extension. */
   pathProbe: PathProbe | undefined;
+}
+
+/**
+ * The packet with which the two ends of a link synchronize their member tables. See "The member table" in
+ * docs/reference/protocol.md.
+ */
+export interface MemberUpdate {
+  /** A number that the receiver returns in `ack`. Omitted if the packet needs no acknowledgment. */
+  id?:
+    | number
+    | undefined;
+  /** The ID of the packet that this packet acknowledges. */
+  ack?:
+    | number
+    | undefined;
+  /** Records that the receiver may be missing. */
+  records: MemberRecord[];
+  /** The hash of the sender's live records in each of 128 equal ranges of epochs. Empty if the packet has no summary. */
+  summary: number[];
+}
+
+/** The statement that a cluster member publishes about itself. */
+export interface MemberRecord {
+  /** The member's epoch, in 8 bytes. */
+  epoch?:
+    | Uint8Array
+    | undefined;
+  /** The version of the record, starting at 1. */
+  sequence?:
+    | bigint
+    | undefined;
+  /** The member's node name. */
+  name?:
+    | string
+    | undefined;
+  /** The time at which the member started, in Unix milliseconds. */
+  startedAt?:
+    | bigint
+    | undefined;
+  /** The member's gossip address. */
+  address?:
+    | string
+    | undefined;
+  /** The member's tags. */
+  tags: MemberTag[];
+  /** The epochs of the members to which this member has a link, concatenated in ascending order. */
+  neighbors?:
+    | Uint8Array
+    | undefined;
+  /** Whether the member chooses its own neighbors. If false, it has only fixed peers. */
+  choosesNeighbors?:
+    | boolean
+    | undefined;
+  /** 1 if the member has left, and 2 if it has left because another member has its name. Higher values mean 1. */
+  departure?: number | undefined;
+}
+
+/** A key-value pair that describes a member. */
+export interface MemberTag {
+  /** The key, which is unique within a record. */
+  key?:
+    | string
+    | undefined;
+  /** The value, which may be empty. */
+  value?: string | undefined;
 }
 
 /** A message that is broadcast in simple mode, without IDs or acknowledgments. */
@@ -853,6 +925,7 @@ function createBaseGossipPacket(): GossipPacket {
     routeReply: undefined,
     routeAck: undefined,
     handshake: undefined,
+    members: undefined,
     fragment: undefined,
     pathProbe: undefined,
   };
@@ -910,6 +983,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.handshake !== undefined) {
       Handshake.encode(message.handshake, writer.uint32(202).fork()).join();
+    }
+    if (message.members !== undefined) {
+      MemberUpdate.encode(message.members, writer.uint32(210).fork()).join();
     }
     if (message.fragment !== undefined) {
       Fragment.encode(message.fragment, writer.uint32(242).fork()).join();
@@ -1069,6 +1145,14 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.handshake = Handshake.decode(reader, reader.uint32());
             continue;
           }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.members = MemberUpdate.decode(reader, reader.uint32());
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1152,6 +1236,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         ? RouteAck.fromJSON(object.route_ack)
         : undefined,
       handshake: isSet(object.handshake) ? Handshake.fromJSON(object.handshake) : undefined,
+      members: isSet(object.members) ? MemberUpdate.fromJSON(object.members) : undefined,
       fragment: isSet(object.fragment) ? Fragment.fromJSON(object.fragment) : undefined,
       pathProbe: isSet(object.pathProbe)
         ? PathProbe.fromJSON(object.pathProbe)
@@ -1213,6 +1298,9 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.handshake !== undefined) {
       obj.handshake = Handshake.toJSON(message.handshake);
+    }
+    if (message.members !== undefined) {
+      obj.members = MemberUpdate.toJSON(message.members);
     }
     if (message.fragment !== undefined) {
       obj.fragment = Fragment.toJSON(message.fragment);
@@ -1280,12 +1368,458 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     message.handshake = (object.handshake !== undefined && object.handshake !== null)
       ? Handshake.fromPartial(object.handshake)
       : undefined;
+    message.members = (object.members !== undefined && object.members !== null)
+      ? MemberUpdate.fromPartial(object.members)
+      : undefined;
     message.fragment = (object.fragment !== undefined && object.fragment !== null)
       ? Fragment.fromPartial(object.fragment)
       : undefined;
     message.pathProbe = (object.pathProbe !== undefined && object.pathProbe !== null)
       ? PathProbe.fromPartial(object.pathProbe)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseMemberUpdate(): MemberUpdate {
+  return { id: undefined, ack: undefined, records: [], summary: [] };
+}
+
+export const MemberUpdate: MessageFns<MemberUpdate> = {
+  encode(message: MemberUpdate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== undefined) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.ack !== undefined) {
+      writer.uint32(16).uint32(message.ack);
+    }
+    for (const v of message.records) {
+      MemberRecord.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.summary.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.summary) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberUpdate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberUpdate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.ack = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.records.push(MemberRecord.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.summary.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.summary.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberUpdate {
+    return {
+      id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
+      ack: isSet(object.ack) ? globalThis.Number(object.ack) : undefined,
+      records: globalThis.Array.isArray(object?.records)
+        ? object.records.map((e: any) => MemberRecord.fromJSON(e))
+        : [],
+      summary: globalThis.Array.isArray(object?.summary) ? object.summary.map((e: any) => globalThis.Number(e)) : [],
+    };
+  },
+
+  toJSON(message: MemberUpdate): unknown {
+    const obj: any = {};
+    if (message.id !== undefined) {
+      obj.id = Math.round(message.id);
+    }
+    if (message.ack !== undefined) {
+      obj.ack = Math.round(message.ack);
+    }
+    if (message.records?.length) {
+      obj.records = message.records.map((e) => MemberRecord.toJSON(e));
+    }
+    if (message.summary?.length) {
+      obj.summary = message.summary.map((e) => Math.round(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberUpdate>): MemberUpdate {
+    return MemberUpdate.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberUpdate>): MemberUpdate {
+    const message = createBaseMemberUpdate();
+    message.id = object.id ?? undefined;
+    message.ack = object.ack ?? undefined;
+    message.records = object.records?.map((e) => MemberRecord.fromPartial(e)) || [];
+    message.summary = object.summary?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseMemberRecord(): MemberRecord {
+  return {
+    epoch: undefined,
+    sequence: undefined,
+    name: undefined,
+    startedAt: undefined,
+    address: undefined,
+    tags: [],
+    neighbors: undefined,
+    choosesNeighbors: undefined,
+    departure: undefined,
+  };
+}
+
+export const MemberRecord: MessageFns<MemberRecord> = {
+  encode(message: MemberRecord, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.epoch !== undefined) {
+      writer.uint32(10).bytes(message.epoch);
+    }
+    if (message.sequence !== undefined) {
+      if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
+        throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.sequence);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(26).string(message.name);
+    }
+    if (message.startedAt !== undefined) {
+      if (BigInt.asUintN(64, message.startedAt) !== message.startedAt) {
+        throw new globalThis.Error("value provided for field message.startedAt of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.startedAt);
+    }
+    if (message.address !== undefined) {
+      writer.uint32(42).string(message.address);
+    }
+    for (const v of message.tags) {
+      MemberTag.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.neighbors !== undefined) {
+      writer.uint32(58).bytes(message.neighbors);
+    }
+    if (message.choosesNeighbors !== undefined) {
+      writer.uint32(64).bool(message.choosesNeighbors);
+    }
+    if (message.departure !== undefined) {
+      writer.uint32(72).uint32(message.departure);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberRecord {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberRecord();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.epoch = reader.bytes();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.sequence = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.startedAt = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.tags.push(MemberTag.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.neighbors = reader.bytes();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.choosesNeighbors = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.departure = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberRecord {
+    return {
+      epoch: isSet(object.epoch) ? bytesFromBase64(object.epoch) : undefined,
+      sequence: isSet(object.sequence) ? BigInt(object.sequence) : undefined,
+      name: isSet(object.name) ? globalThis.String(object.name) : undefined,
+      startedAt: isSet(object.startedAt)
+        ? BigInt(object.startedAt)
+        : isSet(object.started_at)
+        ? BigInt(object.started_at)
+        : undefined,
+      address: isSet(object.address) ? globalThis.String(object.address) : undefined,
+      tags: globalThis.Array.isArray(object?.tags) ? object.tags.map((e: any) => MemberTag.fromJSON(e)) : [],
+      neighbors: isSet(object.neighbors) ? bytesFromBase64(object.neighbors) : undefined,
+      choosesNeighbors: isSet(object.choosesNeighbors)
+        ? globalThis.Boolean(object.choosesNeighbors)
+        : isSet(object.chooses_neighbors)
+        ? globalThis.Boolean(object.chooses_neighbors)
+        : undefined,
+      departure: isSet(object.departure) ? globalThis.Number(object.departure) : undefined,
+    };
+  },
+
+  toJSON(message: MemberRecord): unknown {
+    const obj: any = {};
+    if (message.epoch !== undefined) {
+      obj.epoch = base64FromBytes(message.epoch);
+    }
+    if (message.sequence !== undefined) {
+      obj.sequence = message.sequence.toString();
+    }
+    if (message.name !== undefined) {
+      obj.name = message.name;
+    }
+    if (message.startedAt !== undefined) {
+      obj.startedAt = message.startedAt.toString();
+    }
+    if (message.address !== undefined) {
+      obj.address = message.address;
+    }
+    if (message.tags?.length) {
+      obj.tags = message.tags.map((e) => MemberTag.toJSON(e));
+    }
+    if (message.neighbors !== undefined) {
+      obj.neighbors = base64FromBytes(message.neighbors);
+    }
+    if (message.choosesNeighbors !== undefined) {
+      obj.choosesNeighbors = message.choosesNeighbors;
+    }
+    if (message.departure !== undefined) {
+      obj.departure = Math.round(message.departure);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberRecord>): MemberRecord {
+    return MemberRecord.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberRecord>): MemberRecord {
+    const message = createBaseMemberRecord();
+    message.epoch = object.epoch ?? undefined;
+    message.sequence = (object.sequence !== undefined && object.sequence !== null)
+      ? BigInt(object.sequence)
+      : undefined;
+    message.name = object.name ?? undefined;
+    message.startedAt = (object.startedAt !== undefined && object.startedAt !== null)
+      ? BigInt(object.startedAt)
+      : undefined;
+    message.address = object.address ?? undefined;
+    message.tags = object.tags?.map((e) => MemberTag.fromPartial(e)) || [];
+    message.neighbors = object.neighbors ?? undefined;
+    message.choosesNeighbors = object.choosesNeighbors ?? undefined;
+    message.departure = object.departure ?? undefined;
+    return message;
+  },
+};
+
+function createBaseMemberTag(): MemberTag {
+  return { key: undefined, value: undefined };
+}
+
+export const MemberTag: MessageFns<MemberTag> = {
+  encode(message: MemberTag, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== undefined) {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined) {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberTag {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberTag();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberTag {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : undefined,
+      value: isSet(object.value) ? globalThis.String(object.value) : undefined,
+    };
+  },
+
+  toJSON(message: MemberTag): unknown {
+    const obj: any = {};
+    if (message.key !== undefined) {
+      obj.key = message.key;
+    }
+    if (message.value !== undefined) {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberTag>): MemberTag {
+    return MemberTag.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberTag>): MemberTag {
+    const message = createBaseMemberTag();
+    message.key = object.key ?? undefined;
+    message.value = object.value ?? undefined;
     return message;
   },
 };

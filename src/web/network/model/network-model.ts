@@ -51,6 +51,7 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
   bundle: 'rumor',
   simple: 'rumor',
   fragment: 'rumor',
+  members: 'status',
   status: 'status',
   path_probe: 'status',
   encryption: 'status',
