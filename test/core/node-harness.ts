@@ -37,6 +37,7 @@ export interface NodeHarnessOptions {
   readonly fileHost?: NodeOptions['fileHost'];
   readonly epoch?: string | undefined;
   readonly storage?: OpenedLog;
+  readonly membership?: NodeOptions['membership'];
 }
 
 /**
@@ -108,6 +109,7 @@ export class NodeHarness {
       memory: options.memory,
       signing: options.signing,
       storage: options.storage,
+      membership: options.membership,
     });
     this.sent = [];
   }

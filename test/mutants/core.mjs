@@ -6,6 +6,17 @@
  * @type {import('./mutants.mjs').MutantEntry[]}
  */
 export const CORE = [
+  ['replayed-keepalive-confirms-link', 'membership/links.ts', 'isRecent && tick - age > link.echoedTick', 'isRecent'],
+  ['delayed-keepalive-confirms-link', 'membership/links.ts', 'if (isRecent && tick', 'if (tick'],
+  ['own-pause-drops-links', 'membership/overlay.ts', 'this.links.excusePause(lateness);', ''],
+  [
+    'request-needs-no-challenge',
+    'membership/overlay.ts',
+    ' && this.stamps.ageOf(echo, offset) <= 2 * this.dialer.timeout',
+    '',
+  ],
+  ['full-member-refuses-only-link', 'membership/overlay.ts', 'return isNeeded || links', 'return links'],
+  ['shedding-closes-bridges', 'membership/shedding.ts', '.find(hasDetour)', '.at(0)'],
   [
     'status-comparison-ignores-peer-ahead',
     'delivery/vector-comparison.ts',

@@ -93,6 +93,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   X: 'extensions',
   N: 'clusters',
   T: 'epochs and expiry',
+  J: 'links between members',
   U: 'datagram size',
   P: 'peers',
   S: 'simple mode',
