@@ -13,6 +13,7 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'latency.mongering.gossipsub-ratio': { atMost: 2 },
   'latency.tree.datagrams': { atMost: 1.3 },
   'latency.mongering.datagrams': { atMost: 5 },
+  'encryption.latency.ratio': { atMost: 1.5 },
 
   'gossip.tree.ratio': { atMost: 2.5 },
   'gossip.disk.ratio': { atMost: 4 },

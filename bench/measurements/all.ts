@@ -1,6 +1,7 @@
 import type { Measurement } from '../harness/measurement.js';
 import { batch } from './batch.js';
 import { emulated } from './emulated.js';
+import { encryption } from './encryption.js';
 import { files } from './files.js';
 import { gossip } from './gossip.js';
 import { latency } from './latency.js';
@@ -15,6 +16,7 @@ import { watch } from './watch.js';
 export const MEASUREMENTS: readonly Measurement[] = [
   gossip,
   latency,
+  encryption,
   send,
   batch,
   watch,

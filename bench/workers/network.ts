@@ -7,6 +7,7 @@ import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import type { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
+import { createClusterKeyFile } from '../../src/node/cluster-key-file.js';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { neighbors } from '../../src/testbed/scenario/topology/links.js';
@@ -25,6 +26,8 @@ export interface BenchNetworkOptions {
   readonly seed: number;
   /** Whether each node stores its log on disk. */
   readonly data?: boolean;
+  /** Whether the nodes form a cluster with fixed peers, and whether the cluster has a key. */
+  readonly cluster?: 'plain' | 'encrypted';
 }
 
 const HOST = '127.0.0.1';
@@ -38,10 +41,13 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
   const address = (index: number): string => `${HOST}:${ports[index]}`;
   const settings: Partial<Settings> = { extensions, signatures };
   const directory = data ? makeDirectory() : undefined;
+  const clusterKey = options.cluster === 'encrypted' ? join(makeDirectory(), 'cluster.key') : undefined;
+  if (clusterKey !== undefined) createClusterKeyFile(clusterKey);
+  const cluster = options.cluster === undefined ? {} : { cluster: 'default', clusterKey };
   const opened: UdpNode[] = [];
   for (const [index, peers] of links.entries()) {
     const directories = directory === undefined ? {} : { data: join(directory, String(index)) };
-    const at = { gossipAddress: address(index), peers: peers.map(address), directories };
+    const at = { gossipAddress: address(index), peers: peers.map(address), directories, ...cluster };
     opened.push(await openUdpNode({ name: `node-${index}`, settings, strategy, seed: seed + index, ...at }));
   }
   await Promise.all(opened.map((node) => node.ready(AbortSignal.timeout(10_000))));
