@@ -1,4 +1,4 @@
-// Mutants of the packet codec.
+// Mutants of the packet codec and of encryption.
 
 /**
  * Each entry is a name, a file in src/wire, the source text to find, and its replacement.
@@ -82,5 +82,93 @@ export const WIRE = [
     'explain.ts',
     "packet.kind === 'bundle' || isPathPacket(packet) ? undefined : validatePacket(packet)",
     'undefined',
+  ],
+  [
+    'replayed-datagrams-are-accepted',
+    'encryption/session.ts',
+    "if (!this.window.isFresh(counter)) return 'replayed';",
+    '',
+  ],
+  [
+    'forged-counter-moves-the-replay-window',
+    'encryption/session.ts',
+    "if (plaintext === undefined) return 'forged';",
+    "if (plaintext === undefined) return (this.window.add(counter), 'forged');",
+  ],
+  [
+    'replay-window-accepts-old-counters',
+    'encryption/session.ts',
+    'if (word <= this.newestWord - WINDOW_WORDS) return false;',
+    'if (word <= this.newestWord - WINDOW_WORDS) return true;',
+  ],
+  [
+    'both-directions-share-a-key',
+    'encryption/handshake.ts',
+    '`peerster ${purpose} ${this.cluster}`',
+    '`peerster ${this.cluster}`',
+  ],
+  ['cookie-ignores-the-address', 'encryption/handshake.ts', 'COOKIE_PERIOD_MS)} ${address}`', 'COOKIE_PERIOD_MS)}`'],
+  ['cookie-never-expires', 'encryption/handshake.ts', '${Math.floor(now / COOKIE_PERIOD_MS)} ', ''],
+  [
+    'cookie-survives-a-restart',
+    'encryption/handshake.ts',
+    'crypto.randomBytes(CLUSTER_KEY_BYTES)',
+    'new Uint8Array(CLUSTER_KEY_BYTES)',
+  ],
+  [
+    'cookie-creates-a-second-session',
+    'encryption/handshake.ts',
+    "if (this.usedCookies.has(readUint32(nonces, 0))) return 'replayed';",
+    '',
+  ],
+  [
+    'reflected-hello-is-answered',
+    'encryption/handshake.ts',
+    "if (isSameSecret(theirs.subarray(FRESH_BYTES), this.processId)) return 'own-address';",
+    '',
+  ],
+  [
+    'hello-reply-is-not-authenticated',
+    'encryption/handshake.ts',
+    'if (!this.hasValidMac(reply, key, nonce)) return undefined;',
+    '',
+  ],
+  [
+    'relayed-hello-reply-wins-the-race',
+    'encryption/encryption-layer.ts',
+    'if (reply.isDirect) this.confirm',
+    'if (reply) this.confirm',
+  ],
+  [
+    'session-accepts-any-address',
+    'encryption/encryption-layer.ts',
+    'channel.peer.host !== from.host || channel.peer.port !== from.port',
+    'false',
+  ],
+  [
+    'silent-peer-gets-no-new-handshake',
+    'encryption/encryption-layer.ts',
+    'channel.isSilent = true;\n      this.requestHandshake(channel);',
+    '',
+  ],
+  [
+    'packets-are-never-acknowledged',
+    'encryption/encryption-layer.ts',
+    'if (hasPacket && channel.ackAt === NEVER)',
+    'if (false)',
+  ],
+  ['recovery-keeps-the-lost-session', 'encryption/encryption-layer.ts', 'return session.isRecovery || ', 'return '],
+  ['removed-key-keeps-its-sessions', 'encryption/encryption-layer.ts', '!this.keys.includes(parameters.key)', 'false'],
+  [
+    'sessions-stay-on-the-old-first-key',
+    'encryption/encryption-layer.ts',
+    'return current.parameters.key !== this.keys[0] || ',
+    'return ',
+  ],
+  [
+    'exhausted-key-stays-in-use',
+    'encryption/encryption-layer.ts',
+    'if (session.sentCount >= this.maxDatagramsPerKey)',
+    'if (false)',
   ],
 ];
