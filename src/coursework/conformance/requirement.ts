@@ -95,6 +95,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   T: 'epochs and expiry',
   J: 'links between members',
   U: 'datagram size',
+  Z: 'encryption',
   P: 'peers',
   S: 'simple mode',
   G: 'gossip',

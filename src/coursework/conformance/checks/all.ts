@@ -51,6 +51,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the requirement applies only to nodes in a cluster':
     'N1 N2 N3 N4 N5 N6 N7 T1 T2 T3 T4 T5 T6 T7 T8 T9 T10 T11 T12 T13',
   'the requirement applies only to links between members': 'J1 J2 J3 J4 J5 J6 J7 J8 J9 J10 J11 J12 J13',
+  'the requirement applies only to nodes with a cluster key': 'Z1 Z2 Z3 Z4 Z5 Z6 Z7 Z8 Z9 Z10 Z11 Z12 Z13',
   'the requirement applies only to nodes with the history capability': 'H1 H2 H3 H4 H5 H6 H7 H8',
   'testing the requirement would take too much time or memory': 'P5 G17 R5 F5 B2',
   'the requirement cannot be checked because L4 allows retransmissions': 'G8',
@@ -63,7 +64,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the command template determines how the node is started': 'C1 C3',
   'the checker cannot predict which output lines would violate the requirement': 'O2',
   "the requirement concerns the node's internal drop counters; other requirements cover which packets must be dropped":
-    'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23 E24 E25 E26 E27 E28',
+    'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23 E24 E25 E26 E27 E28 E29 E30 E31 E32 E33',
 };
 
 /** Maps each requirement that no check covers to the reason why the requirement is not checked. */
