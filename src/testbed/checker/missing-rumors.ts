@@ -11,6 +11,7 @@ import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossRateOf } from '../scenario/faults/fault.js';
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { formatNames } from '../scenario/node-patterns.js';
 
 /**
@@ -114,8 +115,11 @@ export function highestStoredId(engine: Engine, origin: string): number {
  */
 export type DeliveryObstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
-  /** `unavailableNodes` lists the down or paused nodes that border the unreachable part of the network. */
-  | { readonly kind: 'no-path'; readonly unavailableNodes: readonly number[] }
+  /**
+   * `unavailableNodes` lists the down or paused nodes that border the unreachable part of the network. If `isJoining` is
+   * set, the node has yet to find neighbors in a self-organizing cluster, and the list has the seeds that are not up.
+   */
+  | { readonly kind: 'no-path'; readonly unavailableNodes: readonly number[]; readonly isJoining?: boolean }
   | { readonly kind: 'link-failure'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
   | {
       readonly kind: 'packet-loss';
@@ -196,6 +200,7 @@ export class DeliveryObstacleFinder {
   private findBoundaryFailures(node: number): readonly DeliveryObstacle[] {
     const { engine } = this;
     const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isLinkDown(from, to));
+    if (isSelfOrganizing(engine)) return this.findJoinObstacles(node, reachable);
     const failures: DeliveryObstacle[] = [];
     const unavailableNodes = new Set<number>();
     for (
@@ -220,6 +225,24 @@ export class DeliveryObstacleFinder {
     return failures.length > 0
       ? failures
       : [{ kind: 'no-path', unavailableNodes: [...unavailableNodes].slice(0, MAX_OBSTACLES) }];
+  }
+
+  /**
+   * Explains why a node of a self-organizing cluster has no link to the nodes outside `reachable`. Members drop a failed
+   * link, so the faults toward all of those nodes count. A link needs both directions.
+   */
+  private findJoinObstacles(node: number, reachable: Int32Array): readonly DeliveryObstacle[] {
+    const { engine } = this;
+    const failures: DeliveryObstacle[] = [];
+    for (let other = 0; other < reachable.length && failures.length < MAX_OBSTACLES; other++) {
+      if (reachable[other] !== -1 || engine.state(other) !== 'up') continue;
+      const [from, to] = this.isLinkDown(other, node) ? [other, node] : [node, other];
+      if (this.isLinkDown(from, to))
+        failures.push({ kind: 'link-failure', from, to, faults: this.lossBetween(from, to).faults });
+    }
+    if (failures.length > 0) return failures;
+    const seeds = (engine.membership?.seeds ?? []).flatMap((name) => engine.find(name) ?? []);
+    return [{ kind: 'no-path', isJoining: true, unavailableNodes: seeds.filter((seed) => engine.state(seed) !== 'up') }];
   }
 
   /**
@@ -354,7 +377,7 @@ export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLooku
     case 'no-replica':
       return 'no running node has the rumor';
     case 'no-path':
-      return formatNoPath(obstacle.unavailableNodes.map(nameOf));
+      return (obstacle.isJoining ? formatNotJoined : formatNoPath)(obstacle.unavailableNodes.map(nameOf));
     case 'link-failure':
       return `the link from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} is down${formatFaults(obstacle.faults)}`;
     case 'packet-loss':
@@ -368,6 +391,11 @@ export function formatObstacle(obstacle: DeliveryObstacle, nameOf: NodeNameLooku
     case 'in-flight':
       return `the rumor is in flight; the nearest node that has it is ${obstacle.hops} hops away`;
   }
+}
+
+function formatNotJoined(unavailableSeeds: readonly string[]): string {
+  const seeds = unavailableSeeds.length === 0 ? '' : `; seeds that are not running: ${formatNames(unavailableSeeds)}`;
+  return `the node has not joined the members that have the rumor yet${seeds}`;
 }
 
 function formatNoPath(unavailableNodes: readonly string[]): string {

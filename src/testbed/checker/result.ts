@@ -232,6 +232,8 @@ export function checkAssertion(assertion: Assertion, run: RecordedRun): Assertio
 type Measurement = Omit<AssertionResult, 'assertion'>;
 
 function measure(assertion: Assertion, run: RecordedRun): Measurement {
+  if (assertion.kind === 'detected') return measureDetection(assertion.within, run);
+  if (assertion.kind === 'falseFailures') return measureFalseFailures(assertion, run);
   if (isBounded(assertion)) return measureNumber(assertion, run);
   if (assertion.kind === 'conforms') {
     const violation = run.violations.find(({ requirement }) => requirement === assertion.requirement);
@@ -257,6 +259,27 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
     };
   const measured = `${run.names[twice.node]} processed message ${twice.id} from ${formatOrigin(twice.origin)} twice`;
   return { passed: false, measured, isCertain: true };
+}
+
+function measureDetection(within: number, run: RecordedRun): Measurement {
+  const { detectionTime = 0, slowest, detections = 0, undetected = 0 } = run.report().membership ?? {};
+  const longest = `${slowest?.node} listed ${slowest?.member} as alive for ${formatMs(detectionTime)}`;
+  const open = undetected === 0 ? '' : `; ${undetected} undetected at the end of the run`;
+  if (detectionTime > within) return { passed: false, measured: `${longest} while it was unreachable${open}` };
+  if (detections > 0) return { passed: true, measured: `slowest detection after ${formatMs(detectionTime)}${open}` };
+  const measured =
+    slowest === undefined
+      ? 'no known member became unreachable; inject a fault after the cluster has formed'
+      : 'the outages or the run ended before the limit and before any detection';
+  return { passed: false, measured, isInconclusive: true };
+}
+
+function measureFalseFailures(assertion: BoundedAssertion, run: RecordedRun): Measurement {
+  const result = measureNumber(assertion, run);
+  const first = run.report().membership?.falseFailureExamples[0];
+  if (first === undefined) return result;
+  const example = `${first.node} reported ${first.member} as failed at ${formatMs(first.at)}`;
+  return { ...result, measured: `${result.measured} (first: ${example})` };
 }
 
 function measureDelivered({ to, fraction, within, by, acceptsGaps }: DeliveryDeadline, run: RecordedRun): Measurement {
@@ -322,6 +345,7 @@ function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
   const { perDelivery, ...numbers } = run.report();
   return {
     ...numbers,
+    falseFailures: numbers.membership?.falseFailures ?? Number.NaN,
     packetsPerDelivery: perDelivery.packets,
     bytesPerDelivery: perDelivery.bytes,
   }[assertion.kind];

@@ -24,6 +24,11 @@ interface RunMonitorOptions {
    * the traffic is not checked, but assertions and machine load still are.
    */
   readonly course: Course;
+  /**
+   * Whether to leave the traffic unchecked. The checker cannot read encrypted datagrams, and its requirements assume
+   * that a node's peers do not fail or change on their own, as they do with membership.
+   */
+  readonly skipsTraffic?: boolean;
   /** Whether the nodes use rumor mongering. Passed to `TrafficChecker`, as is `usesStatusExchange`. */
   readonly usesMongering: boolean;
   readonly usesStatusExchange: boolean;
@@ -75,7 +80,7 @@ export class RunMonitor {
     this.nodes = nodes;
     for (const create of this.factories) this.extraObservers.push(create(nodes));
     const { options } = this;
-    if (options?.course.usesPeersterProtocol !== true) return { datagramObservers: this.extraObservers };
+    if (options?.course.usesPeersterProtocol !== true || options.skipsTraffic === true) return { datagramObservers: this.extraObservers };
     const checker = new TrafficChecker({
       ...options,
       nameOf: (node) => nodes.nameOf(node),

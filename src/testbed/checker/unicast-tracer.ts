@@ -10,6 +10,7 @@
 // 2. The hops of a packet are unique by sender, receiver and hop limit. A retransmission replaces the hops that
 //    followed from the earlier transmission, unless that transmission reached the destination.
 
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { setBounded } from '../../core/collections.js';
 import { toHex } from '../../core/hashing/hash.js';
 import type { DataReply, DataRequest, PrivateMessage } from '../../core/protocol/packet.js';
@@ -170,7 +171,7 @@ export class UnicastTracer implements NetworkObserver {
       hopLimit: packet.hopLimit,
       sentAt: at,
       arrivesAt: delay === DROP ? at : at + delay,
-      fate: delay !== DROP ? this.fateAt(to) : this.engine.areLinked(from, to) ? 'dropped' : 'unlinked',
+      fate: delay !== DROP ? this.fateAt(to) : isSelfOrganizing(this.engine) || this.engine.areLinked(from, to) ? 'dropped' : 'unlinked',
       faults: this.faults.affecting(from, to),
     };
     if (packet.kind === 'private') this.onMessage(packet, hop);

@@ -13,6 +13,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { NodeControl, PeerChange } from '../../node/control/node-control.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
+import type { NetworkMembership } from '../scenario/membership.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../scenario/scenario-node.js';
 import type { ExternalNode } from './external-node.js';
 import type { NetworkObserver } from './network-observer.js';
@@ -62,6 +63,8 @@ export interface Engine {
   readonly kind: EngineKind;
   readonly seed: number;
   readonly time: Time;
+  /** The network's membership configuration, if it has one. */
+  readonly membership?: NetworkMembership | undefined;
   /** Node names by index, including removed nodes. */
   readonly names: readonly string[];
   /** Returns the index of the node with this name, or undefined if the network never had such a node. */
@@ -70,6 +73,7 @@ export interface Engine {
 
   /** Adds and starts a node without links. Returns the node's index. */
   add(scenarioNode: ScenarioNode): Promise<number>;
+  /** Removes a node permanently. With membership, a node that is up leaves gracefully, whereas a crash is silent. */
   remove(node: number): Promise<void>;
   crash(node: number): Promise<void>;
   restart(node: number, memory: RestartMemory): Promise<void>;
@@ -80,7 +84,10 @@ export interface Engine {
    */
   pause(node: number): Promise<void>;
   resume(node: number): Promise<void>;
-  /** Links two nodes and makes them peers. Throws INVALID_STATE if they are already linked or are the same node. */
+  /**
+   * Links two nodes and makes them peers. Throws INVALID_STATE if they are already linked or are the same node. Like
+   * `unlink`, it throws UNSUPPORTED in a self-organizing cluster.
+   */
   link(a: number, b: number): Promise<void>;
   /**
    * Cuts the link between two nodes and removes each from the other's peers. Throws INVALID_STATE if they are not

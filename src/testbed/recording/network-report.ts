@@ -8,6 +8,7 @@ import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import type { CustomMetricReport } from './custom-metrics.js';
 import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
+import type { MembershipReport } from './membership-monitor.js';
 import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
 
@@ -77,7 +78,9 @@ export interface NetworkReport {
   readonly load: { readonly packets: Distribution | undefined; readonly bytes: Distribution | undefined };
   readonly lowerBounds: LowerBounds;
   /** Properties of the initial topology, such as its diameter. Present only if the report will show them. */
-  readonly graph?: GraphMeasures;
+  readonly graph?: GraphMeasures | undefined;
+  /** Detection time and false failures. Present only if the network has membership. */
+  readonly membership?: MembershipReport;
   /** Rumors that a node accepted out of order or more than once. */
   readonly outOfOrder: ReturnType<Recorder['order']['report']>;
   readonly actions: readonly RecordedAction[];
@@ -116,6 +119,7 @@ export interface ReportContext {
   /** Minimum delay of a link, in milliseconds. */
   readonly minDelay: number;
   readonly warmUpTraffic?: NetworkReport['warmUpTraffic'];
+  readonly membership?: MembershipReport | undefined;
 }
 
 const COVERAGE_FRACTIONS = [0.1, 0.5, 0.9, 0.95, 0.99, 1];
@@ -162,6 +166,7 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
       payloads: Math.max(0, upNodes.length - 1) * rumors.length,
       ...pathLowerBounds(recorder, context),
     },
+    ...(context.membership && { membership: context.membership }),
     outOfOrder: order.report(),
     actions: recorder.actions,
     customMetrics: recorder.customMetrics.report(),

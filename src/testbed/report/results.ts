@@ -11,6 +11,7 @@ import type { MachineReport } from '../checker/machine/machine-monitor.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';
 import { isStrategyTraffic, type Traffic } from '../recording/link-history.js';
+import type { MembershipReport } from '../recording/membership-monitor.js';
 import { type Cost, costPerDelivery, type NetworkReport } from '../recording/network-report.js';
 import type { Recorder } from '../recording/recorder.js';
 import { type Distribution, distribution, mean } from '../recording/statistics.js';
@@ -315,9 +316,38 @@ export function summarizeCustomMetrics(runs: Reports): Readonly<Record<string, D
   );
 }
 
-/** Reports whether every run recorded custom metrics but published no rumors, so there is no delivery data to show. */
-export function hasOnlyCustomMetrics({ runs }: { readonly runs: Reports }): boolean {
-  return runs.every(({ report: { customMetrics, rumors } }) => rumors === 0 && Object.keys(customMetrics).length > 0);
+/** Reports whether the runs measured something other than deliveries and published no rumors. */
+export function hasOnlyOtherMetrics({ runs }: { readonly runs: Reports }): boolean {
+  return runs.every(
+    ({ report: { customMetrics, membership, rumors } }) =>
+      rumors === 0 && (membership !== undefined || Object.keys(customMetrics).length > 0),
+  );
+}
+
+/** Returns the detection time of a run. It is Infinity if an outage was never detected, and NaN if there was none. */
+export function detectionTimeOf({ undetected, detectionTime = Number.NaN }: MembershipReport): number {
+  return undetected > 0 ? Number.POSITIVE_INFINITY : detectionTime;
+}
+
+const MEMBERSHIP_ROWS: readonly (readonly [title: string, unit: string, read: (of: MembershipReport) => number])[] = [
+  ['detection time', ' ms', detectionTimeOf],
+  ['mean detection time', ' ms', ({ meanDetectionTime = Number.NaN }) => meanDetectionTime],
+  ['detections', '', ({ detections }) => detections],
+  ['false failures', '', ({ falseFailures }) => falseFailures],
+  ['undetected at the end', '', ({ undetected }) => undetected],
+  ['missing at the end', '', ({ missing }) => missing],
+];
+
+/** Returns a header row and one row per membership metric, or no rows if the network has no membership. */
+export function membershipTable(runs: Reports): readonly (readonly string[])[] {
+  const reports = runs.flatMap(({ report }) => report.membership ?? []);
+  if (reports.length === 0) return [];
+  const parts = reports.length === 1 ? (['median'] as const) : (['median', 'p10', 'p90', 'max'] as const);
+  const rows = MEMBERSHIP_ROWS.flatMap(([title, unit, read]) => {
+    const over = distributionOf(reports.map(read));
+    return Number.isNaN(over.max) ? [] : [[title, ...parts.map((part) => formatValue(over[part], unit))]];
+  });
+  return [['membership', ...(reports.length === 1 ? [''] : parts)], ...rows];
 }
 
 /** Returns a header row followed by one row of statistics per custom metric. Each row starts with the metric's name. */

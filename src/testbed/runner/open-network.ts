@@ -12,6 +12,8 @@ import type { EngineOptions } from '../engines/options.js';
 import { runInTimeSlices } from '../engines/time-slicing.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
 import { CustomMetricCollector } from '../recording/custom-metrics.js';
+import { MembershipMonitor } from '../recording/membership-monitor.js';
+import { checkMembership } from '../scenario/checks/membership.js';
 import { checkAttachedScenario, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
@@ -71,6 +73,7 @@ export async function openNetwork(
     ...options
   }: OpenNetworkOptions = {},
 ): Promise<ScenarioRunner> {
+  checkMembership({ ...given, engine: kind });
   const scenario = await withRecipes(given);
   const random = new Random(seed);
   const schedule = await runInTimeSlices(planScenario(scenario, random), options.setUp);
@@ -98,11 +101,18 @@ export async function openNetwork(
     scenario.nodes.length >= MIN_NODES_WITHOUT_GREETINGS &&
     canSkipGreetings(scenario, [...strategies.keys()]);
   let target: ConvergenceTarget | undefined;
+  let members: MembershipMonitor | undefined;
+  const monitorMembers = (engine: Engine) => scenario.membership && new MembershipMonitor(engine, faults, scenario);
   const engine = await openObserved(kind, observers, {
     ...options,
-    onCreated: (created) => (target = new ConvergenceTarget(created)),
+    onCreated: (created) => {
+      target = new ConvergenceTarget(created);
+      members = monitorMembers(created);
+    },
     seed,
     cluster: scenario.cluster,
+    membership: scenario.membership,
+    encrypted: scenario.encrypted,
     settings: settings({ ...scenario.settings, ...(skipsGreetings && { startupStatusPeers: 0 }) }),
     nodes: scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)),
     programs: scenario.programs,
@@ -115,6 +125,8 @@ export async function openNetwork(
   engine.observe({
     onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string),
   });
+  members ??= monitorMembers(engine);
+  members?.start();
   return new ScenarioRunner(
     { ...scenario, timeline: schedule.entries, strategy: strategy.name },
     {
@@ -123,6 +135,7 @@ export async function openNetwork(
       links,
       random,
       convergenceTarget: target ?? new ConvergenceTarget(engine),
+      members,
       firstFailure,
       strategies,
       measures,
@@ -252,6 +265,7 @@ async function createObservers(
   const { ackTimeout, antiEntropy } = settings(scenario.settings);
   const checks = {
     course: courseOfNetwork(scenario.programs),
+    skipsTraffic: scenario.encrypted || scenario.membership !== undefined,
     usesMongering: areCourseStrategies,
     // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
     usesStatusExchange: areCourseStrategies || (!isTree && antiEntropy > 0),

@@ -14,19 +14,21 @@ import { InvariantViolationError } from '../engines/emulated/invariants.js';
 import type { Engine } from '../engines/engine.js';
 import type { CustomMetricCollector } from '../recording/custom-metrics.js';
 import { LinkHistory } from '../recording/link-history.js';
+import type { MembershipMonitor } from '../recording/membership-monitor.js';
 import { buildReport, type NetworkReport } from '../recording/network-report.js';
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
 import { minimumPerLinkDelay } from '../scenario/links/per-link-behavior.js';
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
-import { countLinks, type Links } from '../scenario/topology/links.js';
+import { CompleteGraph, countLinks, type Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
 import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
@@ -52,6 +54,7 @@ interface RunnerComponents {
   readonly links: Links;
   readonly random: Random;
   readonly convergenceTarget: ConvergenceTarget;
+  readonly members?: MembershipMonitor | undefined;
   readonly firstFailure: FirstFailure;
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
   readonly measures: CustomMetricCollector;
@@ -65,6 +68,8 @@ export class ScenarioRunner {
   readonly timeline: TimelineExecutor;
   /** The messages that every node must have for convergence, including those that a restored network already had. */
   readonly convergenceTarget: ConvergenceTarget;
+  /** Tracks the member lists of the nodes. Undefined if the network has no membership. */
+  readonly members: MembershipMonitor | undefined;
   /** Records deliveries and traffic. The recorder is replaced at the end of the warm-up. */
   recorder: Recorder;
   /** Whether to record which nodes had a rumor before they lost their state. Must be set before the run starts. */
@@ -89,6 +94,7 @@ export class ScenarioRunner {
     this.engine = engine;
     this.faults = faults;
     this.convergenceTarget = parts.convergenceTarget;
+    this.members = parts.members;
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
     const fail = (failure: Error) => {
       if (!isInjectedDiskFailure(failure, engine, scenario)) firstFailure.error ??= failure;
@@ -100,8 +106,9 @@ export class ScenarioRunner {
       fail,
     );
     this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail);
-    this.linkHistory = new LinkHistory(parts.links);
-    engine.observe(this.linkHistory);
+    // In a self-organizing cluster, any two nodes could be neighbors, so the lower bounds assume a complete graph.
+    this.linkHistory = new LinkHistory(isSelfOrganizing(engine) ? new CompleteGraph(engine.names.length) : parts.links);
+    if (!isSelfOrganizing(engine)) engine.observe(this.linkHistory);
     this.down = new Set([...engine.names.keys()].filter((node) => engine.state(node) === 'down'));
     engine.observe({
       onNodeChange: (_at, node, change) => {
@@ -230,6 +237,7 @@ export class ScenarioRunner {
       linkHistory,
       minDelay: this.minLinkDelay,
       warmUpTraffic: this.warmUpTraffic,
+      membership: this.members?.report(),
     });
   }
 
@@ -290,8 +298,12 @@ export class ScenarioRunner {
     );
   }
 
-  /** Returns the metrics of the initial topology. The first call searches the graph from many nodes, which is slow. */
-  measureGraph(): GraphMeasures {
+  /**
+   * Returns the metrics of the initial topology, or undefined for a self-organizing cluster, which has none. The first
+   * call searches the graph from many nodes, which is slow.
+   */
+  measureGraph(): GraphMeasures | undefined {
+    if (isSelfOrganizing(this.engine)) return undefined;
     return (this.graphMeasures ??= measureGraph(this.parts.links));
   }
 
@@ -335,6 +347,7 @@ export class ScenarioRunner {
     this.startedAt = this.engine.time.now;
     this.recorder = this.createRecorder();
     this.parts.measures.restart(this.engine.time);
+    this.members?.restart();
     this.stopRecording = this.engine.observe(this.recorder);
   }
 
@@ -354,6 +367,7 @@ export class ScenarioRunner {
     };
     if (shouldStop(progress) || this.parts.firstFailure.error !== undefined) return true;
     if (scenario.end.kind !== 'converged' || !this.isScheduleComplete || !this.isConverged()) return false;
+    if (this.members?.isAccurate === false) return false;
     // A node's process may report its version vector before it reports the corresponding deliveries. Wait until those
     // deliveries have been recorded too.
     return recorder.deliveryTable.isEqualAt(this.upNodes());

@@ -8,9 +8,10 @@ import type { Engine } from '../engines/engine.js';
 import type { Time } from '../engines/time.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
+import { checkLinksCanChange } from '../scenario/membership.js';
 import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
 import { type InitialState, planTimelineIncrementally } from '../scenario/timeline/plan-timeline.js';
-import { describeAction, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
+import { changesLinks, describeAction, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 
@@ -82,6 +83,7 @@ export class TimelineExecutor {
     entries: readonly TimelineEntry[],
     initial = currentNetworkState(this.engine, this.faults),
   ): Incremental<readonly TimelineEntry[]> {
+    if (entries.some(({ action }) => changesLinks(action))) checkLinksCanChange(this.engine);
     const planned = yield* planTimelineIncrementally(entries, initial);
     const faults = planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []));
     for (const fault of faults) this.engine.checkFault?.(fault);

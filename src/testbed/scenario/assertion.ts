@@ -1,7 +1,7 @@
 // Assertions: conditions that every run of a scenario must satisfy.
 //
 // `ASSERTION_KINDS` is the single definition of each kind of assertion. The network file parser, the checker, the
-// generated reference and the shrinker all read it. Except for `inOrder` and `conforms`, an assertion specifies a
+// generated reference and the shrinker all read it. Except for `inOrder`, `conforms` and `detected`, an assertion specifies a
 // delivery deadline, bounds on a metric, or both.
 
 import { formatPercent } from '../../core/format.js';
@@ -171,6 +171,22 @@ export const ASSERTION_KINDS = {
     'packets lost',
     'Asserts that the number of packets dropped by links is within the given bounds.',
   ),
+  detected: define({
+    fields: {
+      within: {
+        unit: 'duration',
+        description: 'Maximum time for which a node may list a member as alive after it has become unreachable.',
+      },
+    },
+    description:
+      'Asserts that every running node reports each crashed, paused, removed or cut-off member in time. Requires membership.',
+    describe: ({ within }) => `failures detected within ${formatMs(within)}`,
+  }),
+  falseFailures: defineBounded(
+    'amount',
+    'false failures',
+    'Asserts that the number of times that a node reported a running, reachable member as failed is within the given bounds. Requires membership.',
+  ),
 } as const;
 
 type Definitions = typeof ASSERTION_KINDS;
@@ -209,6 +225,11 @@ export function assertionDefinition({ kind }: Assertion): AssertionDefinition {
 
 export function isBounded(assertion: Assertion): assertion is BoundedAssertion {
   return 'atLeast' in assertionDefinition(assertion).fields;
+}
+
+/** Reports whether an assertion checks the members' views instead of messages or traffic. */
+export function isAboutMembership({ kind }: Assertion): boolean {
+  return kind === 'detected' || kind === 'falseFailures';
 }
 
 /** Returns the delivery deadline of an assertion, or undefined if the assertion is not about delivery. */

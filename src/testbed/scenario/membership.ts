@@ -4,6 +4,7 @@
 //   unless a fault prevents it, and the network's links are those that the nodes have opened.
 // - Without seeds, the topology is fixed, and the nodes monitor the links that it defines.
 
+import { DEFAULT_CLUSTER } from '../../core/protocol/cluster.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
 
@@ -18,6 +19,34 @@ export interface NetworkMembership {
 /** Reports whether the nodes of a network choose their own neighbors. */
 export function isSelfOrganizing({ membership }: { readonly membership?: NetworkMembership | undefined }): boolean {
   return membership !== undefined && membership.seeds.length > 0;
+}
+
+/** The keys of a network file, or the corresponding fields of a request, that put the nodes in a cluster. */
+interface ClusterKeys {
+  readonly cluster?: string | undefined;
+  readonly join?: readonly string[] | undefined;
+  readonly membership?: boolean | undefined;
+  readonly tags?: Tags | undefined;
+  readonly encrypted?: boolean | undefined;
+}
+
+/** Returns an error message if the keys contradict each other, or undefined otherwise. */
+export function findClusterKeyConflict({ join = [], membership, tags = {} }: ClusterKeys): string | undefined {
+  if (join.length > 0) return membership === false ? '"join" requires membership; remove one of the keys' : undefined;
+  if (membership === true || Object.keys(tags).length === 0) return undefined;
+  return `tags require membership; ${ENABLE_MEMBERSHIP}`;
+}
+
+export const ENABLE_MEMBERSHIP = 'set "join" to the names of the seeds, or set "membership: true" for a fixed topology';
+
+/** Applies the implications: `join` enables membership, and membership and encryption need a cluster. */
+export function resolveClusterKeys({ cluster, join = [], membership, tags, encrypted = false }: ClusterKeys) {
+  const hasMembership = join.length > 0 || membership === true;
+  return {
+    cluster: cluster ?? (hasMembership || encrypted ? DEFAULT_CLUSTER : undefined),
+    membership: hasMembership ? { seeds: join, ...(tags !== undefined && { tags }) } : undefined,
+    encrypted,
+  };
 }
 
 export const NO_FIXED_LINKS_MESSAGE =

@@ -2,6 +2,7 @@
 // starts.
 import type { Random } from '../../core/protocol/random.js';
 import { planChurn } from './churn/churn.js';
+import { isSelfOrganizing } from './membership.js';
 import { planMobility } from './mobility/plan-mobility.js';
 import type { Scenario, ScenarioTopology } from './scenario.js';
 import { stableNames } from './stable-names.js';
@@ -35,6 +36,11 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
   const { topology } = scenario;
   return {
     topology: moved === undefined || typeof topology === 'string' ? topology : [...topology, ...moved.links],
-    entries: [...scenario.timeline, ...(moved?.entries ?? []), ...churned.flat()],
+    entries: [...scenario.timeline, ...(moved?.entries ?? []), ...(isSelfOrganizing(scenario) ? churned.flat().map(withoutNeighbors) : churned.flat())],
   };
+}
+
+/** Makes a new node join through the seeds instead of through the neighbors that a churn model has chosen. */
+function withoutNeighbors(entry: TimelineEntry): TimelineEntry {
+  return entry.action.do === 'add' ? { ...entry, action: { ...entry.action, neighbors: [] } } : entry;
 }

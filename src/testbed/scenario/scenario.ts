@@ -4,12 +4,14 @@
 // (topology), expands them into timeline entries (timeline, churn, mobility) and models their links (faults, links).
 // The runner and the engines then execute the result.
 
+import type { Tags } from '../../core/protocol/member.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { Assertion } from './assertion.js';
 import type { AttachedNode } from './attached-node.js';
 import type { Churn } from './churn/churn.js';
 import type { DiskBehavior } from './disk-behavior.js';
 import type { LinkFault } from './faults/fault.js';
+import type { NetworkMembership } from './membership.js';
 import type { Mobility } from './mobility/plan-mobility.js';
 import { matchesPatterns, type NodePatterns } from './node-patterns.js';
 import type { ProgramAssignment } from './programs/external-program.js';
@@ -18,12 +20,13 @@ import type { TimelineEntry } from './timeline/timeline-entry.js';
 import type { LinkWithProperties } from './topology/formats/named-graph.js';
 import type { Workload } from './workload.js';
 
-/** Overrides the network-wide settings or strategy for the nodes that match a list of patterns. */
+/** Overrides the network-wide settings, strategy or tags for the nodes that match a list of patterns. */
 export interface NodeOverride {
   readonly nodes: NodePatterns;
   readonly settings: Partial<Settings>;
   /** Dissemination strategy of these nodes, in the same format as `Scenario.strategy`. */
   readonly strategy: string | undefined;
+  readonly tags?: Tags;
 }
 
 /**
@@ -52,6 +55,10 @@ export interface Scenario {
   readonly seed: number | undefined;
   /** Name of the cluster that all nodes belong to. Undefined if the nodes are compatible with the EPFL course. */
   readonly cluster: string | undefined;
+  /** Enables membership and failure detection. Requires `cluster`. */
+  readonly membership: NetworkMembership | undefined;
+  /** Whether the nodes share a cluster key and encrypt all datagrams. Requires `cluster`. */
+  readonly encrypted: boolean;
   /** The initial nodes, one for each vertex of the topology. */
   readonly nodes: readonly ScenarioNode[];
   readonly topology: ScenarioTopology;
@@ -119,6 +126,8 @@ export const EMPTY_SCENARIO: Scenario = {
   engine: 'emulated',
   seed: undefined,
   cluster: undefined,
+  membership: undefined,
+  encrypted: false,
   nodes: [],
   topology: [],
   overrides: [],
@@ -149,5 +158,11 @@ export function applyOverrides(node: ScenarioNode, overrides: readonly NodeOverr
   if (matching.length === 0) return node;
   const changes = matching.reduce<Partial<Settings>>((all, { settings: more }) => ({ ...all, ...more }), {});
   const strategy = node.strategy ?? matching.findLast((each) => each.strategy !== undefined)?.strategy;
-  return { ...node, settings: { ...changes, ...node.settings }, ...(strategy !== undefined && { strategy }) };
+  const tags = [...matching, node].flatMap((each) => Object.entries(each.tags ?? {}));
+  return {
+    ...node,
+    settings: { ...changes, ...node.settings },
+    ...(strategy !== undefined && { strategy }),
+    ...(tags.length > 0 && { tags: Object.fromEntries(tags) }),
+  };
 }

@@ -1,5 +1,6 @@
 // Persistence of networks across server restarts. The server writes a `NetworkSnapshot` after every command. To restore
 // a network, it repeats the original CreateNetwork request and then applies the differences in the snapshot.
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { randomUUID } from 'node:crypto';
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
@@ -198,6 +199,7 @@ function shortenFault(fault: api.Fault, ms: number): api.Fault[] {
 
 /** Returns the names of a node's neighbors with a higher index, so that each link is listed once. */
 function linksOf(engine: Engine, node: number): string[] {
+  if (isSelfOrganizing(engine)) return []; // The nodes choose new neighbors when they start.
   return [...engine.neighbors(node)].filter((other) => other > node).map((other) => engine.names[other] as string);
 }
 

@@ -2,6 +2,7 @@
 // JSON, JUnit XML and HTML. The text, JSON and HTML reports include provenance, such as the command line, so that the
 // runs can be reproduced.
 
+import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
 import { listEvidence, type Violation } from '../../../testbed/checker/result.js';
@@ -30,8 +31,9 @@ import {
   findFailedAssertions,
   formatMedian,
   formatMetric,
-  hasOnlyCustomMetrics,
+  hasOnlyOtherMetrics,
   measurementNotes,
+  membershipTable,
   medianOf,
   metricDistribution,
   outcomeOf,
@@ -120,15 +122,23 @@ function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
     formatTitle(strategy),
     '',
     ...formatCustomMetrics(strategy),
-    ...(hasOnlyCustomMetrics(strategy) ? [] : deliveries),
+    ...formatMembership(strategy),
+    ...(hasOnlyOtherMetrics(strategy) ? [] : deliveries),
     ...formatOutcome(strategy),
     ...collectScenarioNotes(scenario).map((note) => `note: ${note}`),
   ];
   return [...lines, formatProvenance(provenance), ''].join('\n');
 }
 
-function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: StrategyRuns): string {
-  const graph = typeof topology === 'string' ? topology : formatCount(topology.length, 'link');
+function formatMembership({ runs }: ScenarioRuns): string[] {
+  const rows = membershipTable(runs).map(([title = '', ...cells]) => formatRow(title, cells));
+  return rows.length === 0 ? [] : [...rows, ''];
+}
+
+function formatTitle({ scenario, engine, runs }: StrategyRuns): string {
+  const { name, nodes, topology } = scenario;
+  const fixed = typeof topology === 'string' ? topology : formatCount(topology.length, 'link');
+  const graph = isSelfOrganizing(scenario) ? 'self-organizing' : fixed;
   return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}, ${runs.length === 1 ? '1 run' : `${runs.length} runs`}`;
 }
 

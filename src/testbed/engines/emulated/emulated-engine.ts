@@ -63,6 +63,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   readonly kind = 'emulated';
   readonly seed: number;
   readonly time: VirtualTime;
+  readonly membership = this.options.membership;
   readonly addresses = new NodeAddresses();
   private readonly seeds: Random;
   private readonly signatures: EmulatedSignatures;

@@ -7,7 +7,7 @@ import { seriesClass } from '../charts/theme.js';
 import { type ComparisonRow, compareStrategies, getCoverageCurveEndMs, type StrategyRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
-import { formatMetric, hasOnlyCustomMetrics, measurementNotes, metricDistribution, outcomeOf } from '../results.js';
+import { formatMetric, hasOnlyOtherMetrics, measurementNotes, metricDistribution, outcomeOf } from '../results.js';
 import { htmlPage, provenanceMarkup, type Section } from './page.js';
 import {
   assertionsSection,
@@ -27,7 +27,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance): 
   const [first] = strategies;
   const sections = [
     metricsSection(strategies),
-    strategies.every(hasOnlyCustomMetrics) ? undefined : coverageSection(strategies),
+    strategies.every(hasOnlyOtherMetrics) ? undefined : coverageSection(strategies),
     infectionSection(strategies),
     ...strategies.flatMap(resultSections),
     graphSection(first),

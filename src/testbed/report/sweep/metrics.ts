@@ -52,11 +52,18 @@ type MetricColumn = (typeof SWEEP_METRICS)[number]['column'];
 type ByColumn<Value> = Readonly<Record<MetricColumn, Value> & Record<string, Value>>;
 type MetricNames = Omit<SweepMetric, 'number'>;
 
-/** Returns the columns of the custom metrics that the strategy recorded in any run. */
+/** The titles of the columns that only networks with membership have. */
+export const MEMBERSHIP_COLUMNS = {
+  detection_time_ms: 'failure detection time',
+  false_failures: 'false failures',
+} as const;
+
+/** Returns the columns that only some networks have: the membership metrics and the strategy's custom metrics. */
 export function customMetricColumns(combinations: readonly SweepCombination[]): readonly MetricNames[] {
   const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ metrics }) => Object.keys(metrics))));
   for (const { column } of SWEEP_METRICS) columns.delete(column);
-  return [...columns].map((column) => ({ column, title: column.replace(/_(mean|variance)$/, ': $1 across nodes') }));
+  const titles: Readonly<Record<string, string>> = MEMBERSHIP_COLUMNS;
+  return [...columns].map((column) => ({ column, title: titles[column] ?? column.replace(/_(mean|variance)$/, ': $1 across nodes') }));
 }
 
 /** A metric that is displayed in a sweep's charts and tables. */

@@ -97,12 +97,13 @@ type Names = ReadonlySet<string>;
 
 /**
  * Returns the scenario without the given nodes and everything that refers only to them. Nodes that were connected only
- * through removed nodes are linked directly. Returns undefined if an assertion would lose all of its target nodes or if
- * the topology is not a list of links.
+ * through removed nodes are linked directly. Returns undefined if an assertion would lose all of its target nodes, if a
+ * seed would be removed, or if the topology is not a list of links.
  */
 export function withoutNodes(scenario: Scenario, removed: Names): Scenario | undefined {
   const assertions = scenario.assertions.map((each) => assertionWithout(each, removed));
   if (assertions.includes(undefined) || typeof scenario.topology === 'string') return undefined;
+  if (scenario.membership?.seeds.some((seed) => removed.has(seed))) return undefined;
   return {
     ...scenario,
     nodes: scenario.nodes.filter(({ name }) => !removed.has(name)),

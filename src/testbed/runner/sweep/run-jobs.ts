@@ -1,6 +1,6 @@
 // Schedules and executes the runs of a sweep.
-import { getMetric, summarizeCustomMetrics } from '../../report/results.js';
-import { SWEEP_METRICS, type SweepRun } from '../../report/sweep/metrics.js';
+import { detectionTimeOf, getMetric, summarizeCustomMetrics } from '../../report/results.js';
+import { type MEMBERSHIP_COLUMNS, SWEEP_METRICS, type SweepRun } from '../../report/sweep/metrics.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { runScenarioRepeatedly } from '../run-all.js';
@@ -71,11 +71,17 @@ async function executeSweepRun(
   const recorded = Object.entries(summarizeCustomMetrics([{ report }])).flatMap(([name, over]) =>
     (['mean', 'variance'] as const).map((part) => [`${columnOf(name)}_${part}`, over?.[part]]),
   );
+  const { membership } = report;
+  const accuracy: Record<keyof typeof MEMBERSHIP_COLUMNS, number> | undefined = membership && {
+    detection_time_ms: detectionTimeOf(membership),
+    false_failures: membership.falseFailures,
+  };
+  const measured = Object.entries(accuracy ?? {}).filter(([, value]) => !Number.isNaN(value));
   return {
     seed,
     outcome: result.outcome,
     failures: [...result.failures, ...failed],
-    metrics: Object.fromEntries([...measures, ...recorded]) as SweepRun['metrics'],
+    metrics: Object.fromEntries([...measures, ...measured, ...recorded]) as SweepRun['metrics'],
   };
 }
 

@@ -11,11 +11,12 @@ import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type Settings, settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
-import { type Assertion, assertionTimes, isBounded } from '../assertion.js';
+import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
 import { createMatcher, describeLinks } from '../faults/link-selector.js';
+import { isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
@@ -36,6 +37,7 @@ import type { Links } from '../topology/links.js';
 import { resolveLinksIncrementally } from '../topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
+import { membershipProblems } from './membership.js';
 import {
   assignmentProblems,
   catchError,
@@ -74,6 +76,7 @@ export function* checkScenario(
     ...(isStrategyReplaced ? [] : unusedSettingProblems(scenario)),
     ...programProblems(scenario),
     ...clusterProblems(scenario),
+    ...membershipProblems(scenario),
     ...faultProblems,
     ...topologyProblems,
     ...(yield* churnProblems(scenario)),
@@ -99,11 +102,11 @@ function* tryResolveLinks(
           'the network has no nodes; set "nodes" (for example, 20 or [ann, bob]) or load a graph with topology: { file: graph.txt }',
       },
     };
-  if (isUnlinked(scenario))
+  if (isUnlinked(scenario) && !isSelfOrganizing(scenario))
     return {
       problem: {
         where: scenario,
-        message: 'the network has no links; set "topology" (for example, ring) or "mobility"',
+        message: 'the network has no links; set "topology" (for example, ring), "join" or "mobility"',
       },
     };
   if (scenario.nodes.length > MAX_CHECKED_NODES) return {};
@@ -280,7 +283,7 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
     !publishesByItself &&
     scenario.workload.length === 0 &&
     !scenario.timeline.some(({ action }) => action.do === 'publish');
-  if (isNothingPublished && scenario.assertions.some(({ kind }) => kind !== 'conforms'))
+  if (isNothingPublished && scenario.assertions.some((each) => each.kind !== 'conforms' && !isAboutMembership(each)))
     yield {
       where: scenario,
       message: 'the scenario has assertions but publishes no messages; add a workload or remove "assert"',
@@ -454,7 +457,7 @@ export function hasBuiltInNodes({ programs, nodes }: Scenario): boolean {
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
   for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
-  if (links === undefined || changesLinks(scenario)) return;
+  if (links === undefined || hasChangingLinks(scenario) || isSelfOrganizing(scenario)) return;
   const faults = [
     ...scenario.links,
     ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : [])),
@@ -500,7 +503,7 @@ function* noteLateEvents(
     yield `${late.length} of ${all.length} ${what} have no effect because ${ending} ends at ${end} ms; the first of them is at ${late[0]?.at} ms`;
 }
 
-function changesLinks({ mobility, churn, timeline }: Scenario): boolean {
+function hasChangingLinks({ mobility, churn, timeline }: Scenario): boolean {
   return (
     mobility !== undefined ||
     churn.some(({ kind }) => kind === 'joins') ||

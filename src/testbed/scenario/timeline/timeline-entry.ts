@@ -77,7 +77,7 @@ export const ACTION_KINDS = {
     description: 'Adds a node to the network.',
     describe: ({ name }) => `${name} joined`,
   }),
-  remove: defineNodeAction('Removes the given nodes permanently.', 'left'),
+  remove: defineNodeAction('Removes the given nodes permanently. With membership, a running node leaves gracefully.', 'left'),
   link: defineLinkAction('Adds a link between two nodes.', 'became neighbors'),
   unlink: defineLinkAction('Removes the link between two nodes.', 'were unlinked'),
   publish: define({
@@ -111,6 +111,11 @@ export interface TimelineEntry {
   /** Time of the action, in whole milliseconds of network time. */
   readonly at: number;
   readonly action: TimelineAction;
+}
+
+/** Reports whether an action adds or removes specific links. */
+export function changesLinks(action: TimelineAction): boolean {
+  return 'ends' in action || (action.do === 'add' && action.neighbors.length > 0);
 }
 
 /** Returns a past-tense description of an action, for example `n3 crashed`. */

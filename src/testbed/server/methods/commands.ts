@@ -1,6 +1,7 @@
 // NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
 // before they change anything.
 
+import { checkLinksCanChange } from '../../scenario/membership.js';
 import { apiError, type ErrorMessageBuilder } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
@@ -29,6 +30,7 @@ export function addNodes(
   return hosted.runExclusively(async () => {
     const { engine } = hosted;
     const links = requests.reduce((sum, { neighbors }) => sum + neighbors.length, 0);
+    if (links > 0) checkLinksCanChange(engine);
     const estimates = [estimateNodes(engine.kind, requests.length), estimateNamedLinks(links)];
     hosted.memory.check(estimates);
     const names = assignNames(hosted, requests);
@@ -203,6 +205,7 @@ export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLi
 }
 
 function readLinkEnds(engine: Engine, links: readonly api.NetworkLink[]): [number, number][] {
+  if (links.length > 0) checkLinksCanChange(engine);
   return links.map(({ a, b }) => {
     checkLinkEnds(a, b);
     return [resolveNodeIndex(engine, a), resolveNodeIndex(engine, b)];

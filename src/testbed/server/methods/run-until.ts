@@ -32,7 +32,7 @@ import { readEventFilter } from '../watch-network.js';
 const DEFAULT_TIMEOUT_MS = 3_600_000;
 
 interface WaitCondition {
-  holds(): boolean;
+  readonly holds: () => boolean;
   close?(): void;
 }
 
@@ -65,7 +65,7 @@ export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, {
         ? DEFAULT_TIMEOUT_MS
         : Number.POSITIVE_INFINITY
       : toMilliseconds(timeout, 'timeout');
-  const holds = makeConvergenceCheck(engine, network.convergenceTarget);
+  const { holds } = convergedCondition(hosted);
   const deadline = new AbortController();
   const cancelDeadline = scheduleBeforeDeadline(call, () => deadline.abort());
   try {
@@ -114,7 +114,7 @@ async function wait(
 function conditionOf(hosted: HostedNetwork, { condition }: api.RunUntilRequest): WaitCondition {
   switch (condition?.$case) {
     case 'converged':
-      return { holds: makeConvergenceCheck(hosted.engine, hosted.network.convergenceTarget) };
+      return convergedCondition(hosted);
     case 'delivered':
       return vectorCondition(hosted, condition.value);
     case 'event':
@@ -122,6 +122,12 @@ function conditionOf(hosted: HostedNetwork, { condition }: api.RunUntilRequest):
     case undefined:
       return NEVER;
   }
+}
+
+/** Creates a condition that is met when all running nodes have the same rumors, and accurate member lists if any. */
+function convergedCondition({ engine, network }: HostedNetwork): WaitCondition {
+  const haveSameRumors = makeConvergenceCheck(engine, network.convergenceTarget);
+  return { holds: () => haveSameRumors() && network.members?.isAccurate !== false };
 }
 
 /** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
@@ -216,9 +222,11 @@ export function explainMissingRumors(hosted: HostedNetwork, rumor: api.RumorAtNo
 function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
   const { missing, total, totalAtLiveNodes } = findMissingRumors(hosted.network, MAX_LISTED);
   const messages = toMessages(hosted, missing);
+  const rumors = total === 0 ? 'every node has every rumor' : formatMissing(messages, total);
+  const inaccuracy = hosted.network.members?.describeInaccuracy();
   return {
-    converged: totalAtLiveNodes === 0,
-    description: total === 0 ? 'every node has every rumor' : formatMissing(messages, total),
+    converged: totalAtLiveNodes === 0 && inaccuracy === undefined,
+    description: inaccuracy === undefined ? rumors : `${rumors}${total === 0 ? ', but ' : '\n'}${inaccuracy}`,
     missing: messages,
     missingCount: BigInt(total),
     deliveries: [],

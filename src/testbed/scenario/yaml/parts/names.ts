@@ -1,5 +1,7 @@
-// YAML schemas for node names, node patterns, settings and course profiles.
+// YAML schemas for node names, node patterns, settings, tags and course profiles.
 
+import { isMap, isScalar, type Node, type Pair } from 'yaml';
+import type { Tags } from '../../../../core/protocol/member.js';
 import {
   SETTING_DEFINITIONS,
   SETTING_NAMES,
@@ -9,8 +11,8 @@ import {
 } from '../../../../core/protocol/settings.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../courses/years.js';
 import type { NodePatterns } from '../../node-patterns.js';
-import { checked, type Field, listOf, record, tuple } from '../shape/compounds.js';
-import { scalar, sourceText } from '../shape/scalars.js';
+import { checked, type Field, keyOf, listOf, record, tuple } from '../shape/compounds.js';
+import { invalidValueMessage, scalar, sourceText } from '../shape/scalars.js';
 import { settingValue } from '../shape/setting-value.js';
 import type { YamlSchema } from '../shape/shape.js';
 import { writeDuration } from '../write/values.js';
@@ -72,6 +74,30 @@ function fieldOf(name: SettingName): Field<number> {
   const more = strategy === undefined ? '' : ` Applies only to the ${strategy} strategy.`;
   return { shape: settingValue(name), description: `${description} Unit: ${unit}. Default: ${value}.${more}` };
 }
+
+const tagValue = scalar(
+  'a tag value',
+  { type: ['string', 'number', 'boolean'] },
+  (value) => (typeof value === 'string' ? value : undefined),
+  sourceText,
+);
+
+/** Parses a map of member tags. Numbers and booleans are accepted as values exactly as they are written. */
+export const memberTags: YamlSchema<Tags> = {
+  title: 'a map of tags, for example { role: worker }',
+  schema: { type: 'object', additionalProperties: tagValue.schema },
+  read(node, context) {
+    if (!isMap(node)) return context.addProblem(node, invalidValueMessage(node, memberTags.title));
+    const entries = (node.items as Pair<Node, Node | null>[]).map((pair) => {
+      const value = context.resolve(pair.value);
+      const isMissing = value === undefined || (isScalar(value) && value.value === null);
+      const key = keyOf(pair);
+      return [key, isMissing ? context.addProblem(pair, `missing value for tag "${key}"`) : tagValue.read(value, context)];
+    });
+    if (entries.some(([, value]) => value === undefined)) return undefined;
+    return context.withSource(Object.fromEntries(entries) as Tags, node);
+  },
+};
 
 const PROFILE_NAMES = Object.keys(COURSES_BY_YEAR) as `${CourseYear}`[];
 

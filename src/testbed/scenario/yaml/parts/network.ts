@@ -7,6 +7,7 @@ import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
 import { catchError } from '../../checks/problem.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
+import { findClusterKeyConflict, resolveClusterKeys } from '../../membership.js';
 import { withDefaultCourseCommands } from '../../programs/commands.js';
 import {
   DEFAULT_PROGRAM,
@@ -22,13 +23,13 @@ import { parseLatencyMatrix } from '../../topology/formats/latency-matrix.js';
 import { hasLinkProperties, type LinkWithProperties } from '../../topology/formats/named-graph.js';
 import type { ArrivalProcess, Workload } from '../../workload.js';
 import { schemaForField, schemaForFieldMap } from '../kind-syntax.js';
-import { listOf, record, transform, withShorthand } from '../shape/compounds.js';
+import { checked, listOf, record, transform, withShorthand } from '../shape/compounds.js';
 import { bool, choice, integer, scalar, text } from '../shape/scalars.js';
 import type { ParseContext, YamlSchema } from '../shape/shape.js';
 import { byteRange, duration } from '../shape/units.js';
 import { variant } from '../shape/variant.js';
 import { readYamlSnippet } from '../yaml-file.js';
-import { nodeName, nodeNames, nodeSettings, pairOfNames, profile } from './names.js';
+import { memberTags, nodeName, nodeNames, nodeSettings, pairOfNames, profile } from './names.js';
 import { strategy } from './strategy.js';
 import { assertions, churn, links, mobility, timeline } from './timeline.js';
 
@@ -167,11 +168,12 @@ const override = record('an override', {
     shape: strategy,
     description: 'Dissemination strategy of these nodes. Default: the network-wide strategy.',
   },
+  tags: { shape: memberTags, description: 'Tags of these nodes, in addition to the network-wide tags.' },
 });
 
 /** Parses the list of per-node overrides. */
 const overrides: YamlSchema<readonly NodeOverride[]> = listOf(
-  transform(override, ({ nodes, settings = {}, strategy }): NodeOverride => ({ nodes, settings, strategy })),
+  transform(override, ({ nodes, settings = {}, strategy, tags }): NodeOverride => ({ nodes, settings, strategy, ...(tags && { tags }) })),
   'a list of per-node overrides',
 );
 
@@ -415,14 +417,28 @@ const fields = record('a network definition', {
   cluster: {
     shape: text,
     description:
-      'Name of the cluster that all nodes belong to. A cluster cannot have external programs. See docs/concepts/clusters.md. By default, the nodes are compatible with the EPFL course.',
+      'Name of the cluster that all nodes belong to. A cluster cannot have external programs. See docs/concepts/clusters.md. The default is `default` with `join`, `membership` or `encrypted`. Otherwise, the nodes are compatible with the EPFL course.',
   },
+  join: {
+    shape: checked(listOf(nodeName, 'one or more node names'), (seeds) =>
+      seeds.length === 0 ? '"join" requires at least one seed, for example join: n1' : undefined,
+    ),
+    description:
+      'Seeds of a self-organizing cluster, for example n1 or [n1, n2]. Every node joins through the seeds whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it. Replaces `topology`, and enables membership.',
+  },
+  membership: {
+    shape: bool,
+    description:
+      'If true, the nodes keep a member list and detect failures, but their neighbors remain those of `topology` or `mobility`. Default: true with `join`, and false otherwise.',
+  },
+  tags: { shape: memberTags, description: 'Tags of every node, for example { role: worker }. Requires membership.' },
+  encrypted: { shape: bool, description: 'If true, the nodes share a cluster key and encrypt all datagrams.' },
   nodes: {
     shape: nodes,
     description:
       'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
   },
-  topology: { shape: topology, description: 'Graph that connects the nodes. Optional if `mobility` is set.' },
+  topology: { shape: topology, description: 'Graph that connects the nodes. Optional if `mobility` is set, and not allowed with `join`.' },
   settings: {
     shape: nodeSettings,
     description: 'Settings for all nodes. See docs/reference/settings.md for the defaults.',
@@ -475,7 +491,7 @@ const fields = record('a network definition', {
   },
   end: {
     shape: duration,
-    description: 'Time at which the run ends. By default, the run ends when the network has converged.',
+    description: 'Time at which the run ends. By default, the run ends when the network has converged. With membership, every member list must be accurate too.',
   },
   timeout: { shape: duration, description: 'Maximum duration of the run if `end` is not set. Default: 1 min.' },
   assert: { shape: assertions, description: 'Assertions that must hold in every run.' },
@@ -484,12 +500,16 @@ const fields = record('a network definition', {
 /**
  * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
  */
-export const network: YamlSchema<Scenario> = transform(fields, toScenario);
+export const network: YamlSchema<Scenario> = transform(checked(fields, findClusterKeyConflict), toScenario);
 
 /** Converts the parsed keys into a scenario, using default values for omitted keys. */
 function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {
   const {
     description: _,
+    join,
+    membership,
+    tags,
+    encrypted,
     attach: attached,
     topology: graph,
     profile: year,
@@ -503,6 +523,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
     ...(given as Partial<Scenario>),
+    ...resolveClusterKeys({ cluster: given.cluster, join, membership, tags, encrypted }),
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
     topology: graph?.topology ?? [],

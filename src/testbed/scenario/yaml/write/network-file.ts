@@ -4,6 +4,7 @@ import { stringify } from 'yaml';
 import { Random } from '../../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../churn/churn.js';
 import { DISK_FIELDS, type DiskBehavior } from '../../disk-behavior.js';
+import { isSelfOrganizing } from '../../membership.js';
 import { defaultEngineFor, PROGRAM_LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
 import type { NodeOverride, Scenario } from '../../scenario.js';
 import type { ScenarioNode } from '../../scenario-node.js';
@@ -111,9 +112,13 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
       engine: engine === 'attached' ? undefined : omitDefault(defaultEngineFor(programs), engine),
       seed,
       cluster: scenario.cluster,
+      join: scenario.membership?.seeds,
+      membership: scenario.membership?.seeds.length === 0 || undefined,
+      tags: scenario.membership?.tags,
+      encrypted: omitDefault(false, scenario.encrypted),
     },
     {
-      nodes: writeNodeNames(scenario.nodes, typeof topology === 'string'),
+      nodes: writeNodeNames(scenario.nodes, typeof topology === 'string' || isSelfOrganizing(scenario)),
       topology: typeof topology === 'string' ? topology : writeLinkList(scenario),
       strategy,
       settings: writeSettings(settings),
@@ -160,8 +165,8 @@ function writeLinkList({ topology, describedLinks }: Scenario): readonly unknown
   });
 }
 
-function writeOverride({ nodes, settings, strategy }: NodeOverride): object {
-  return { nodes: writeList(nodes), settings: writeSettings(settings), strategy };
+function writeOverride({ nodes, settings, strategy, tags }: NodeOverride): object {
+  return { nodes: writeList(nodes), settings: writeSettings(settings), strategy, tags };
 }
 
 function writeDisks(disks: DiskBehavior): unknown {

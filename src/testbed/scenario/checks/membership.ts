@@ -1,0 +1,63 @@
+// Validation of the parts of a scenario that depend on membership or encryption.
+
+import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { validateTags } from '../../../core/protocol/member.js';
+import { isAboutMembership } from '../assertion.js';
+import { ENABLE_MEMBERSHIP, isSelfOrganizing, NO_FIXED_LINKS_MESSAGE } from '../membership.js';
+import { formatNames } from '../node-patterns.js';
+import { addedNodes, type Scenario } from '../scenario.js';
+import { changesLinks } from '../timeline/timeline-entry.js';
+import { catchProblems, type ScenarioProblem } from './problem.js';
+
+/** Reports unknown seeds, invalid tags, fixed links in a self-organizing cluster, and parts that need membership. */
+export function* membershipProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const { membership, overrides, assertions } = scenario;
+  if (membership !== undefined || scenario.encrypted)
+    for (const where of assertions.filter(({ kind }) => kind === 'conforms'))
+      yield { where, message: 'traffic is not checked in a network with membership or encryption; remove "conforms"' };
+  if (membership === undefined) {
+    for (const where of overrides.filter(({ tags }) => tags !== undefined))
+      yield { where, message: `tags require membership; ${ENABLE_MEMBERSHIP}` };
+    for (const where of assertions.filter(isAboutMembership))
+      yield { where, message: `the "${where.kind}" assertion requires membership; ${ENABLE_MEMBERSHIP}` };
+    return;
+  }
+  const { seeds, tags = {} } = membership;
+  const invalid = catchProblems(tags, () => validateTags(tags));
+  yield* invalid;
+  for (const override of invalid.length > 0 ? [] : overrides)
+    yield* catchProblems(override, () => validateTags({ ...tags, ...override.tags }));
+  const names = [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
+  for (const seed of seeds.filter((name) => !names.includes(name)))
+    yield { where: seeds, message: `unknown seed "${seed}"; available nodes: ${formatNames(names) || 'none'}` };
+  if (isSelfOrganizing(scenario)) yield* fixedLinkProblems(scenario);
+}
+
+function* fixedLinkProblems({ membership, topology, mobility, timeline }: Scenario): Generator<ScenarioProblem> {
+  if (topology.length > 0 || mobility !== undefined)
+    yield {
+      where: membership?.seeds as object,
+      message: `"join" cannot be combined with "${mobility === undefined ? 'topology' : 'mobility'}" because the nodes choose their own neighbors; remove one of them, or replace "join" with "membership: true" to keep the links`,
+    };
+  for (const where of timeline) if (changesLinks(where.action)) yield { where, message: NO_FIXED_LINKS_MESSAGE };
+}
+
+/**
+ * Checks a scenario that may not come from a network file. Throws INVALID_SETTING for the first problem that
+ * `membershipProblems` finds, and UNSUPPORTED if the engine cannot run the scenario.
+ */
+export function checkMembership(scenario: Scenario): void {
+  const [problem] = membershipProblems(scenario);
+  if (problem !== undefined) throw invalidSetting(problem.message);
+  if (scenario.engine !== 'attached') return;
+  if (isSelfOrganizing(scenario))
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'attached nodes cannot choose their own neighbors, because they inject faults only on the links of a topology; replace "join" with a topology and "membership: true", or use another engine',
+    );
+  if (scenario.encrypted)
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'the attached engine does not distribute cluster keys; remove "encrypted", or use another engine',
+    );
+}
