@@ -105,3 +105,11 @@ func TestStartNetworkStopsServerOnInvalidRequest(t *testing.T) {
 		t.Fatal("the server is still listening")
 	}
 }
+
+func TestSelfOrganizingClusterJoinsThroughFirstNode(t *testing.T) {
+	network := createNetwork(t, peerstertest.SelfOrganizing(4))
+	check(t, network.AwaitConverged(testContext(t), time.Minute))
+	if members := must(network.Node("n4").Members(testContext(t), nil))(t); len(members) != 4 {
+		t.Errorf("n4 lists %d members, want 4", len(members))
+	}
+}

@@ -117,6 +117,21 @@ func Topology(name string, nodes uint32) *pb.CreateNetworkRequest {
 	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_Topology{Topology: topology}}
 }
 
+// SelfOrganizing returns a request for a cluster whose nodes join through the given seeds and choose their own
+// neighbors. The nodes are named n1, n2 and so on, and the default seed is n1. [Network.AwaitConverged] waits until
+// every node lists all members.
+//
+//	request := peerster.SelfOrganizing(12, "n1")
+//	request.Encrypted = true
+func SelfOrganizing(nodes uint32, seeds ...string) *pb.CreateNetworkRequest {
+	request := Topology("", nodes)
+	request.Join = seeds
+	if len(seeds) == 0 {
+		request.Join = []string{"n1"}
+	}
+	return request
+}
+
 // Submission returns the external program in directory, for the Program field of a request. The server detects how to
 // build and start the program from its files. If directory is empty, Submission returns nil, which selects the built-in
 // node.

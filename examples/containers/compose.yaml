@@ -1,5 +1,6 @@
-# A cluster of three nodes. Each node stores its log in a separate volume. The nodes share one certificate authority,
-# which is stored in the `tls` volume. Run `make build`, then:
+# An encrypted cluster of three nodes that join through the seeds alice and bob. Each node stores its log in a separate
+# volume. The nodes share a cluster key, which is generated in the `keys` volume on the first start, and one certificate
+# authority, which is stored in the `tls` volume. Run `make build`, then:
 #
 #   docker compose --file examples/containers/compose.yaml up --build --detach
 #
@@ -8,27 +9,38 @@ name: peerster
 
 x-node: &node
   image: peerster
-  build: { context: ../.., dockerfile: examples/containers/Dockerfile }
+  build: &build { context: ../.., dockerfile: examples/containers/Dockerfile }
+  depends_on: { create_key: { condition: service_completed_successfully } }
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
 services:
+  create_key:
+    image: peerster
+    build: *build
+    entrypoint:
+      - node
+      - -e
+      - "fs.existsSync('/keys/cluster.key') || child_process.spawnSync('peerster', ['cluster-key', 'create', '/keys/cluster.key'], { stdio: 'inherit' })"
+    healthcheck: { disable: true }
+    network_mode: none
+    volumes: ["keys:/keys"]
   alice:
     <<: *node
-    command: [node, -name=alice, "-peers=bob:5000"]
+    command: [node, -name=alice, "-join=alice:5000,bob:5000", -cluster-key=/keys/cluster.key]
     ports: ["10000:10000", "127.0.0.1:9100:9100"]
-    volumes: ["alice:/data", "tls:/data/tls"]
+    volumes: ["alice:/data", "tls:/data/tls", "keys:/keys:ro"]
   bob:
     <<: *node
-    command: [node, -name=bob, "-peers=carol:5000"]
+    command: [node, -name=bob, "-join=alice:5000,bob:5000", -cluster-key=/keys/cluster.key]
     ports: ["10001:10000", "127.0.0.1:9101:9100"]
-    volumes: ["bob:/data", "tls:/data/tls"]
+    volumes: ["bob:/data", "tls:/data/tls", "keys:/keys:ro"]
   carol:
     <<: *node
-    command: [node, -name=carol, "-peers=alice:5000"]
+    command: [node, -name=carol, "-join=alice:5000,bob:5000", -cluster-key=/keys/cluster.key]
     ports: ["10002:10000", "127.0.0.1:9102:9100"]
-    volumes: ["carol:/data", "tls:/data/tls"]
+    volumes: ["carol:/data", "tls:/data/tls", "keys:/keys:ro"]
 
-volumes: { alice: {}, bob: {}, carol: {}, tls: {} }
+volumes: { alice: {}, bob: {}, carol: {}, tls: {}, keys: {} }

@@ -1,9 +1,7 @@
 // The defaults that connect the cluster name, the cluster key and membership. The library and `peerster node` share them.
 
+import { DEFAULT_CLUSTER } from '../core/protocol/cluster.js';
 import { invalidSetting } from '../core/protocol/errors.js';
-
-/** The cluster of a node that has seeds or a cluster key but no cluster name. */
-const DEFAULT_CLUSTER = 'default';
 
 /** The options that determine how a node takes part in a cluster. See docs/guides/run-a-cluster.md. */
 export interface ClusterOptions {

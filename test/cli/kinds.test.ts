@@ -14,7 +14,7 @@ import {
   Outcome,
 } from '../../src/gen/peerster/v1alpha/network.js';
 import { readFaultKind, readLinkSelection, toFaultMessage } from '../../src/testbed/engines/fault-messages.js';
-import { ASSERTION_KINDS, type Assertion } from '../../src/testbed/scenario/assertion.js';
+import { ASSERTION_KINDS, type Assertion, isAboutMembership } from '../../src/testbed/scenario/assertion.js';
 import {
   FAULT_NAMES,
   type Fault,
@@ -277,11 +277,18 @@ test.each(Object.entries<{ readonly fields: FieldDefinitions }>(ASSERTION_KINDS)
   'the assertion %s has the same result whether it is specified in a network file, through the API or on the command line',
   async (kind, { fields }) => {
     const assertion = { kind, ...generateValue(fields) } as Assertion;
-    const text = formatBaseWith({ assertions: [assertion] });
+    const hasMembership = isAboutMembership(assertion);
+    const text = `${formatBaseWith({ assertions: [assertion] })}membership: ${hasMembership}\n`;
     expect(parseNetworkFile(text, 'written').assertions).toEqual([assertion]);
     const { outcome, reasons } = await runOnCommandLine(file('whole.yaml', text));
     expect(
-      await runOnCommandLine(file('base.yaml', NETWORK), '--set', `assert=${flow(writeAssertion(assertion))}`),
+      await runOnCommandLine(
+        file('base.yaml', NETWORK),
+        '--set',
+        `membership=${hasMembership}`,
+        '--set',
+        `assert=${flow(writeAssertion(assertion))}`,
+      ),
     ).toMatchObject({
       outcome,
       reasons,

@@ -41,6 +41,11 @@ func Topology(name string, nodes uint32) *pb.CreateNetworkRequest {
 	return peerster.Topology(name, nodes)
 }
 
+// SelfOrganizing returns a request for a cluster whose nodes join through seeds. See [peerster.SelfOrganizing].
+func SelfOrganizing(nodes uint32, seeds ...string) *pb.CreateNetworkRequest {
+	return peerster.SelfOrganizing(nodes, seeds...)
+}
+
 // NetworkFile returns a request for the network that the YAML file at path describes. List any files that the network
 // file refers to in referencedFiles, with paths as written in the network file. NetworkFile calls t.Fatal if it cannot
 // read a file.

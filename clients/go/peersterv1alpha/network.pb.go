@@ -321,12 +321,14 @@ const (
 	NetworkEventKind_NETWORK_EVENT_KIND_ACCEPTED NetworkEventKind = 2
 	// A node was added, crashed, restarted, paused, resumed or removed.
 	NetworkEventKind_NETWORK_EVENT_KIND_NODE NetworkEventKind = 3
-	// A link was added or removed.
+	// A link was added or removed. In a self-organizing cluster, two nodes are linked while each has the other as a peer.
 	NetworkEventKind_NETWORK_EVENT_KIND_LINK NetworkEventKind = 4
 	// A fault was injected or healed.
 	NetworkEventKind_NETWORK_EVENT_KIND_FAULT NetworkEventKind = 5
 	// A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`.
 	NetworkEventKind_NETWORK_EVENT_KIND_TRACE NetworkEventKind = 6
+	// A member changed in a node's member list.
+	NetworkEventKind_NETWORK_EVENT_KIND_MEMBER NetworkEventKind = 7
 )
 
 // Enum value maps for NetworkEventKind.
@@ -339,6 +341,7 @@ var (
 		4: "NETWORK_EVENT_KIND_LINK",
 		5: "NETWORK_EVENT_KIND_FAULT",
 		6: "NETWORK_EVENT_KIND_TRACE",
+		7: "NETWORK_EVENT_KIND_MEMBER",
 	}
 	NetworkEventKind_value = map[string]int32{
 		"NETWORK_EVENT_KIND_UNSPECIFIED": 0,
@@ -348,6 +351,7 @@ var (
 		"NETWORK_EVENT_KIND_LINK":        4,
 		"NETWORK_EVENT_KIND_FAULT":       5,
 		"NETWORK_EVENT_KIND_TRACE":       6,
+		"NETWORK_EVENT_KIND_MEMBER":      7,
 	}
 )
 
@@ -694,7 +698,13 @@ type Network struct {
 	// strategy.
 	Strategy string `protobuf:"bytes,13,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course.
-	Cluster       string `protobuf:"bytes,14,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Cluster string `protobuf:"bytes,14,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The names of the seeds, if the network is a self-organizing cluster.
+	Join []string `protobuf:"bytes,15,rep,name=join,proto3" json:"join,omitempty"`
+	// True if the nodes keep member lists and detect failures.
+	Membership bool `protobuf:"varint,16,opt,name=membership,proto3" json:"membership,omitempty"`
+	// True if the nodes encrypt their datagrams with a cluster key.
+	Encrypted     bool `protobuf:"varint,17,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -825,6 +835,27 @@ func (x *Network) GetCluster() string {
 		return x.Cluster
 	}
 	return ""
+}
+
+func (x *Network) GetJoin() []string {
+	if x != nil {
+		return x.Join
+	}
+	return nil
+}
+
+func (x *Network) GetMembership() bool {
+	if x != nil {
+		return x.Membership
+	}
+	return false
+}
+
+func (x *Network) GetEncrypted() bool {
+	if x != nil {
+		return x.Encrypted
+	}
+	return false
 }
 
 // A node in a network.
@@ -2219,7 +2250,7 @@ func (x *NewNode) GetProgram() *ExternalProgram {
 type Topology struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-	// `peerster network up --help` to list all topologies.
+	// `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Required. The number of nodes to create.
 	Nodes         uint32 `protobuf:"varint,2,opt,name=nodes,proto3" json:"nodes,omitempty"`
@@ -2437,7 +2468,19 @@ type CreateNetworkRequest struct {
 	// Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
 	// digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
 	// are compatible with the EPFL course.
-	Cluster       string `protobuf:"bytes,21,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Cluster string `protobuf:"bytes,21,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
+	// and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
+	// remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
+	// field implies `membership`.
+	Join []string `protobuf:"bytes,22,rep,name=join,proto3" json:"join,omitempty"`
+	// Optional. If true, the nodes keep member lists and detect failures. Without `join`, their neighbors remain those of
+	// the topology. The default `cluster` is then `default`.
+	Membership bool `protobuf:"varint,23,opt,name=membership,proto3" json:"membership,omitempty"`
+	// Optional. The initial tags of every node. Requires `join` or `membership`.
+	Tags map[string]string `protobuf:"bytes,24,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`.
+	Encrypted     bool `protobuf:"varint,25,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2634,6 +2677,34 @@ func (x *CreateNetworkRequest) GetCluster() string {
 	return ""
 }
 
+func (x *CreateNetworkRequest) GetJoin() []string {
+	if x != nil {
+		return x.Join
+	}
+	return nil
+}
+
+func (x *CreateNetworkRequest) GetMembership() bool {
+	if x != nil {
+		return x.Membership
+	}
+	return false
+}
+
+func (x *CreateNetworkRequest) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *CreateNetworkRequest) GetEncrypted() bool {
+	if x != nil {
+		return x.Encrypted
+	}
+	return false
+}
+
 type isCreateNetworkRequest_Shape interface {
 	isCreateNetworkRequest_Shape()
 }
@@ -2656,8 +2727,9 @@ type CreateNetworkRequest_Graphml struct {
 
 type CreateNetworkRequest_NetworkFile struct {
 	// The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
-	// `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links` and
-	// `program` fields must be unset. The file's timeline and workload start after its warm-up period.
+	// `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links`,
+	// `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
+	// start after its warm-up period.
 	NetworkFile string `protobuf:"bytes,7,opt,name=network_file,json=networkFile,proto3,oneof"`
 }
 
@@ -5157,7 +5229,8 @@ func (x *AdvanceResponse) GetTime() *durationpb.Duration {
 	return nil
 }
 
-// A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors.
+// A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors. With
+// membership, every node that is up must also list as alive exactly the members that it can reach.
 type ConvergedCondition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -6045,6 +6118,7 @@ type NetworkEvent struct {
 	//	*NetworkEvent_Link
 	//	*NetworkEvent_Fault
 	//	*NetworkEvent_Trace
+	//	*NetworkEvent_Member
 	Payload       isNetworkEvent_Payload `protobuf_oneof:"payload"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6162,6 +6236,15 @@ func (x *NetworkEvent) GetTrace() *peersterv1.TraceEvent {
 	return nil
 }
 
+func (x *NetworkEvent) GetMember() *MemberEvent {
+	if x != nil {
+		if x, ok := x.Payload.(*NetworkEvent_Member); ok {
+			return x.Member
+		}
+	}
+	return nil
+}
+
 type isNetworkEvent_Payload interface {
 	isNetworkEvent_Payload()
 }
@@ -6196,6 +6279,11 @@ type NetworkEvent_Trace struct {
 	Trace *peersterv1.TraceEvent `protobuf:"bytes,9,opt,name=trace,proto3,oneof"`
 }
 
+type NetworkEvent_Member struct {
+	// A member changed in the node's member list.
+	Member *MemberEvent `protobuf:"bytes,10,opt,name=member,proto3,oneof"`
+}
+
 func (*NetworkEvent_Packet) isNetworkEvent_Payload() {}
 
 func (*NetworkEvent_Accepted) isNetworkEvent_Payload() {}
@@ -6207,6 +6295,72 @@ func (*NetworkEvent_Link) isNetworkEvent_Payload() {}
 func (*NetworkEvent_Fault) isNetworkEvent_Payload() {}
 
 func (*NetworkEvent_Trace) isNetworkEvent_Payload() {}
+
+func (*NetworkEvent_Member) isNetworkEvent_Payload() {}
+
+// The details of a change to a member, as seen by one node.
+type MemberEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the member.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The state of the member after the change.
+	State peersterv1.MemberState `protobuf:"varint,2,opt,name=state,proto3,enum=peerster.v1.MemberState" json:"state,omitempty"`
+	// The reason for the change.
+	Reason        peersterv1.MemberChangeReason `protobuf:"varint,3,opt,name=reason,proto3,enum=peerster.v1.MemberChangeReason" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberEvent) Reset() {
+	*x = MemberEvent{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberEvent) ProtoMessage() {}
+
+func (x *MemberEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
+func (*MemberEvent) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *MemberEvent) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MemberEvent) GetState() peersterv1.MemberState {
+	if x != nil {
+		return x.State
+	}
+	return peersterv1.MemberState(0)
+}
+
+func (x *MemberEvent) GetReason() peersterv1.MemberChangeReason {
+	if x != nil {
+		return x.Reason
+	}
+	return peersterv1.MemberChangeReason(0)
+}
 
 // The details of a datagram that a node sent.
 type PacketEvent struct {
@@ -6227,7 +6381,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6239,7 +6393,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6252,7 +6406,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -6307,7 +6461,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6319,7 +6473,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6332,7 +6486,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -6376,7 +6530,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6388,7 +6542,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6401,7 +6555,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -6431,7 +6585,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6443,7 +6597,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6456,7 +6610,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -6488,7 +6642,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6500,7 +6654,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6513,7 +6667,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -6562,7 +6716,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6574,7 +6728,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6587,7 +6741,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -6663,7 +6817,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6675,7 +6829,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6688,7 +6842,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -6737,7 +6891,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6749,7 +6903,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6762,7 +6916,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -6808,7 +6962,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6820,7 +6974,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6833,7 +6987,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -6870,7 +7024,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6882,7 +7036,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6895,7 +7049,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -6940,7 +7094,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6952,7 +7106,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6965,7 +7119,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -7052,7 +7206,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7064,7 +7218,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7077,7 +7231,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -7140,7 +7294,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7152,7 +7306,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7165,7 +7319,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -7246,7 +7400,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7258,7 +7412,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7271,7 +7425,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -7345,7 +7499,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7357,7 +7511,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7370,7 +7524,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -7451,7 +7605,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7463,7 +7617,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7476,7 +7630,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -7513,7 +7667,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7525,7 +7679,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7538,7 +7692,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -7576,7 +7730,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7588,7 +7742,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7601,7 +7755,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -7661,7 +7815,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7673,7 +7827,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7686,7 +7840,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -7730,7 +7884,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7742,7 +7896,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7755,7 +7909,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -7811,7 +7965,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7823,7 +7977,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7836,7 +7990,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -7879,7 +8033,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +8045,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +8058,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -7927,7 +8081,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7939,7 +8093,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7952,7 +8106,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -7988,7 +8142,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8000,7 +8154,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8013,7 +8167,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -8064,7 +8218,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8076,7 +8230,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8089,7 +8243,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -8153,7 +8307,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8165,7 +8319,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8178,7 +8332,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -8250,7 +8404,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8262,7 +8416,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8275,7 +8429,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -8311,7 +8465,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8323,7 +8477,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8336,7 +8490,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -8425,13 +8579,15 @@ type NetworkReport struct {
 	RumorsPerDelivery float64 `protobuf:"fixed64,20,opt,name=rumors_per_delivery,json=rumorsPerDelivery,proto3" json:"rumors_per_delivery,omitempty"`
 	// The number of datagrams that the busiest node sent.
 	MaxPacketsPerNode uint64 `protobuf:"varint,21,opt,name=max_packets_per_node,json=maxPacketsPerNode,proto3" json:"max_packets_per_node,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The accuracy of the member lists. Unset if the network has no membership.
+	Membership    *MembershipReport `protobuf:"bytes,22,opt,name=membership,proto3" json:"membership,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8443,7 +8599,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8456,7 +8612,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -8606,6 +8762,96 @@ func (x *NetworkReport) GetMaxPacketsPerNode() uint64 {
 	return 0
 }
 
+func (x *NetworkReport) GetMembership() *MembershipReport {
+	if x != nil {
+		return x.Membership
+	}
+	return nil
+}
+
+// The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
+// a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+type MembershipReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The duration of the longest outage, whether or not it was detected. Unset if there was no outage.
+	DetectionTime *durationpb.Duration `protobuf:"bytes,1,opt,name=detection_time,json=detectionTime,proto3" json:"detection_time,omitempty"`
+	// The number of outages that ended because the node reported the member as failed or left.
+	DetectionCount uint64 `protobuf:"varint,2,opt,name=detection_count,json=detectionCount,proto3" json:"detection_count,omitempty"`
+	// The number of outages that have not been detected yet.
+	UndetectedCount uint64 `protobuf:"varint,3,opt,name=undetected_count,json=undetectedCount,proto3" json:"undetected_count,omitempty"`
+	// The number of times that a node reported a running, reachable member as failed.
+	FalseFailureCount uint64 `protobuf:"varint,4,opt,name=false_failure_count,json=falseFailureCount,proto3" json:"false_failure_count,omitempty"`
+	// The number of pairs of a node and a reachable member that the node does not list as alive.
+	MissingCount  uint64 `protobuf:"varint,5,opt,name=missing_count,json=missingCount,proto3" json:"missing_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipReport) Reset() {
+	*x = MembershipReport{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipReport) ProtoMessage() {}
+
+func (x *MembershipReport) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
+func (*MembershipReport) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
+	if x != nil {
+		return x.DetectionTime
+	}
+	return nil
+}
+
+func (x *MembershipReport) GetDetectionCount() uint64 {
+	if x != nil {
+		return x.DetectionCount
+	}
+	return 0
+}
+
+func (x *MembershipReport) GetUndetectedCount() uint64 {
+	if x != nil {
+		return x.UndetectedCount
+	}
+	return 0
+}
+
+func (x *MembershipReport) GetFalseFailureCount() uint64 {
+	if x != nil {
+		return x.FalseFailureCount
+	}
+	return 0
+}
+
+func (x *MembershipReport) GetMissingCount() uint64 {
+	if x != nil {
+		return x.MissingCount
+	}
+	return 0
+}
+
 // A percentile of the delivery latency.
 type CoverageTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -8620,7 +8866,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8632,7 +8878,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8645,7 +8891,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -8673,7 +8919,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8685,7 +8931,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8698,7 +8944,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -8722,7 +8968,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8734,7 +8980,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8747,7 +8993,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -8784,7 +9030,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8796,7 +9042,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8809,7 +9055,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -8844,7 +9090,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\x82\x04\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xd4\x04\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -8863,7 +9109,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05speed\x18\v \x01(\x01R\x05speed\x12\x18\n" +
 	"\afailure\x18\f \x01(\tR\afailure\x12\x1a\n" +
 	"\bstrategy\x18\r \x01(\tR\bstrategy\x12\x18\n" +
-	"\acluster\x18\x0e \x01(\tR\acluster\"\xb9\x01\n" +
+	"\acluster\x18\x0e \x01(\tR\acluster\x12\x12\n" +
+	"\x04join\x18\x0f \x03(\tR\x04join\x12\x1e\n" +
+	"\n" +
+	"membership\x18\x10 \x01(\bR\n" +
+	"membership\x12\x1c\n" +
+	"\tencrypted\x18\x11 \x01(\bR\tencrypted\"\xb9\x01\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.peerster.v1alpha.NodeStateR\x05state\x12%\n" +
@@ -8978,7 +9229,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x9a\b\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xeb\t\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -9001,14 +9252,23 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\battached\x18\x12 \x03(\v2\x1e.peerster.v1alpha.AttachedNodeR\battached\x12#\n" +
 	"\ropen_existing\x18\x13 \x01(\bR\fopenExisting\x12\x1c\n" +
 	"\ttemporary\x18\x14 \x01(\bR\ttemporary\x12\x18\n" +
-	"\acluster\x18\x15 \x01(\tR\acluster\x1a;\n" +
+	"\acluster\x18\x15 \x01(\tR\acluster\x12\x12\n" +
+	"\x04join\x18\x16 \x03(\tR\x04join\x12\x1e\n" +
+	"\n" +
+	"membership\x18\x17 \x01(\bR\n" +
+	"membership\x12D\n" +
+	"\x04tags\x18\x18 \x03(\v20.peerster.v1alpha.CreateNetworkRequest.TagsEntryR\x04tags\x12\x1c\n" +
+	"\tencrypted\x18\x19 \x01(\bR\tencrypted\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"FilesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01B\a\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
 	"\x05shapeB\a\n" +
 	"\x05_seed\"\x9b\x01\n" +
 	"\fAttachedNode\x12\x12\n" +
@@ -9202,7 +9462,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\fresume_token\x18\x05 \x01(\tR\vresumeTokenB\a\n" +
 	"\x05event\"K\n" +
 	"\x11NetworkEventBatch\x126\n" +
-	"\x06events\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkEventR\x06events\"\xbe\x03\n" +
+	"\x06events\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkEventR\x06events\"\xf7\x03\n" +
 	"\fNetworkEvent\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12-\n" +
 	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x12\n" +
@@ -9212,8 +9472,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06change\x18\x06 \x01(\x0e2\x1c.peerster.v1alpha.NodeChangeH\x00R\x06change\x121\n" +
 	"\x04link\x18\a \x01(\v2\x1b.peerster.v1alpha.LinkEventH\x00R\x04link\x124\n" +
 	"\x05fault\x18\b \x01(\v2\x1c.peerster.v1alpha.FaultEventH\x00R\x05fault\x12/\n" +
-	"\x05trace\x18\t \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05traceB\t\n" +
-	"\apayload\"\xa1\x01\n" +
+	"\x05trace\x18\t \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05trace\x127\n" +
+	"\x06member\x18\n" +
+	" \x01(\v2\x1d.peerster.v1alpha.MemberEventH\x00R\x06memberB\t\n" +
+	"\apayload\"\x8a\x01\n" +
+	"\vMemberEvent\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x18.peerster.v1.MemberStateR\x05state\x127\n" +
+	"\x06reason\x18\x03 \x01(\x0e2\x1f.peerster.v1.MemberChangeReasonR\x06reason\"\xa1\x01\n" +
 	"\vPacketEvent\x12\x1a\n" +
 	"\breceiver\x18\x01 \x01(\tR\breceiver\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1d\n" +
@@ -9391,7 +9657,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\breceiver\x18\x03 \x01(\tR\breceiver\x12\x18\n" +
 	"\asummary\x18\x04 \x01(\tR\asummary\x12\x1f\n" +
 	"\vpayload_hex\x18\x05 \x01(\tR\n" +
-	"payloadHex\"\xaf\a\n" +
+	"payloadHex\"\xf3\a\n" +
 	"\rNetworkReport\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x12\n" +
 	"\x04seed\x18\x02 \x01(\x04R\x04seed\x127\n" +
@@ -9417,7 +9683,16 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x10lower_bound_hops\x18\x12 \x01(\rR\x0elowerBoundHops\x12C\n" +
 	"\x10lower_bound_time\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\x0elowerBoundTime\x12.\n" +
 	"\x13rumors_per_delivery\x18\x14 \x01(\x01R\x11rumorsPerDelivery\x12/\n" +
-	"\x14max_packets_per_node\x18\x15 \x01(\x04R\x11maxPacketsPerNode\"Y\n" +
+	"\x14max_packets_per_node\x18\x15 \x01(\x04R\x11maxPacketsPerNode\x12B\n" +
+	"\n" +
+	"membership\x18\x16 \x01(\v2\".peerster.v1alpha.MembershipReportR\n" +
+	"membership\"\xfd\x01\n" +
+	"\x10MembershipReport\x12@\n" +
+	"\x0edetection_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\rdetectionTime\x12'\n" +
+	"\x0fdetection_count\x18\x02 \x01(\x04R\x0edetectionCount\x12)\n" +
+	"\x10undetected_count\x18\x03 \x01(\x04R\x0fundetectedCount\x12.\n" +
+	"\x13false_failure_count\x18\x04 \x01(\x04R\x11falseFailureCount\x12#\n" +
+	"\rmissing_count\x18\x05 \x01(\x04R\fmissingCount\"Y\n" +
 	"\fCoverageTime\x12\x1a\n" +
 	"\bfraction\x18\x01 \x01(\x01R\bfraction\x12-\n" +
 	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\",\n" +
@@ -9457,7 +9732,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x12NODE_CHANGE_PAUSED\x10\x04\x12\x17\n" +
 	"\x13NODE_CHANGE_RESUMED\x10\x05\x12\x17\n" +
 	"\x13NODE_CHANGE_REMOVED\x10\x06\x12'\n" +
-	"#NODE_CHANGE_RESTARTED_WITHOUT_STATE\x10\a*\xec\x01\n" +
+	"#NODE_CHANGE_RESTARTED_WITHOUT_STATE\x10\a*\x8b\x02\n" +
 	"\x10NetworkEventKind\x12\"\n" +
 	"\x1eNETWORK_EVENT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19NETWORK_EVENT_KIND_PACKET\x10\x01\x12\x1f\n" +
@@ -9465,7 +9740,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x17NETWORK_EVENT_KIND_NODE\x10\x03\x12\x1b\n" +
 	"\x17NETWORK_EVENT_KIND_LINK\x10\x04\x12\x1c\n" +
 	"\x18NETWORK_EVENT_KIND_FAULT\x10\x05\x12\x1c\n" +
-	"\x18NETWORK_EVENT_KIND_TRACE\x10\x06*\x92\x01\n" +
+	"\x18NETWORK_EVENT_KIND_TRACE\x10\x06\x12\x1d\n" +
+	"\x19NETWORK_EVENT_KIND_MEMBER\x10\a*\x92\x01\n" +
 	"\x10ProgramInterface\x12!\n" +
 	"\x1dPROGRAM_INTERFACE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19PROGRAM_INTERFACE_SOCKETS\x10\x01\x12\x1b\n" +
@@ -9551,7 +9827,7 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 117)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -9639,83 +9915,88 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*WatchNetworkResponse)(nil),          // 83: peerster.v1alpha.WatchNetworkResponse
 	(*NetworkEventBatch)(nil),             // 84: peerster.v1alpha.NetworkEventBatch
 	(*NetworkEvent)(nil),                  // 85: peerster.v1alpha.NetworkEvent
-	(*PacketEvent)(nil),                   // 86: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 87: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 88: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 89: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 90: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 91: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 92: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 93: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 94: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 95: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 96: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 97: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 98: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 99: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 100: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 101: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 102: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 103: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 104: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 105: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 106: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 107: peerster.v1alpha.ListOutputLinesResponse
-	(*GetReportRequest)(nil),              // 108: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 109: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 110: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 111: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 112: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 113: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 114: peerster.v1alpha.NetworkReport
-	(*CoverageTime)(nil),                  // 115: peerster.v1alpha.CoverageTime
-	(*GetReplayRequest)(nil),              // 116: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 117: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 118: peerster.v1alpha.Replay
-	nil,                                   // 119: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 120: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 121: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 122: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 123: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 124: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 125: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 126: peerster.v1.VersionVectorEntry
-	(peersterv1.EventKind)(0),             // 127: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 128: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 129: peerster.v1.TraceEvent
+	(*MemberEvent)(nil),                   // 86: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 87: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 88: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 89: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 90: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 91: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 92: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 93: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 94: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 95: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 96: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 97: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 98: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 99: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 100: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 101: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 102: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 103: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 104: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 105: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 106: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 107: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 108: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 109: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 110: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 111: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 112: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 113: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 114: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 115: peerster.v1alpha.NetworkReport
+	(*MembershipReport)(nil),              // 116: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 117: peerster.v1alpha.CoverageTime
+	(*GetReplayRequest)(nil),              // 118: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 119: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 120: peerster.v1alpha.Replay
+	nil,                                   // 121: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 122: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 123: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 124: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 125: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 126: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 127: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 128: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 129: peerster.v1.VersionVectorEntry
+	(peersterv1.EventKind)(0),             // 130: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 131: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 132: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 133: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 134: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	123, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	124, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	126, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	127, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
 	1,   // 3: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
 	12,  // 4: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
 	12,  // 5: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
 	12,  // 6: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	123, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	126, // 7: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
 	15,  // 8: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
 	16,  // 9: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
 	17,  // 10: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	123, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	123, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	123, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	123, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	123, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	123, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	123, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	126, // 11: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	126, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	126, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	126, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	126, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	126, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	126, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
 	13,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
 	18,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
 	14,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
 	19,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
 	20,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
 	21,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	123, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	123, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	123, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	123, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	126, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	126, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	126, // 26: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	126, // 27: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
 	23,  // 28: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
 	5,   // 29: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	119, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	121, // 30: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
 	24,  // 31: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
 	11,  // 32: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
 	14,  // 33: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
@@ -9723,181 +10004,187 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	26,  // 35: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
 	27,  // 36: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
 	25,  // 37: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	120, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	122, // 38: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
 	28,  // 39: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
 	24,  // 40: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	121, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	123, // 41: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
 	30,  // 42: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	9,   // 43: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	9,   // 44: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	9,   // 45: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	10,  // 46: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 47: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	22,  // 48: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	125, // 49: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	10,  // 50: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	11,  // 51: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	25,  // 52: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	10,  // 53: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 54: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 55: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 56: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 57: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	10,  // 58: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	12,  // 59: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 60: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 61: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	11,  // 62: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	22,  // 63: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	22,  // 64: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	12,  // 65: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 66: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	123, // 67: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	22,  // 68: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	65,  // 69: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	12,  // 70: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	66,  // 71: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	12,  // 72: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	12,  // 73: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	25,  // 74: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	12,  // 75: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	11,  // 76: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	11,  // 77: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	64,  // 78: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	67,  // 79: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	123, // 80: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	123, // 81: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	123, // 82: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	12,  // 83: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	126, // 84: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	81,  // 85: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	72,  // 86: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	73,  // 87: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	74,  // 88: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	123, // 89: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	123, // 90: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	123, // 91: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	123, // 92: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	126, // 93: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 94: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	127, // 95: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	81,  // 96: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	123, // 97: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	128, // 98: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	84,  // 99: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	91,  // 100: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	85,  // 101: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	123, // 102: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	86,  // 103: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	87,  // 104: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 105: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	88,  // 106: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	89,  // 107: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	129, // 108: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	123, // 109: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	123, // 110: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	123, // 111: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	90,  // 112: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	92,  // 113: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	94,  // 114: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	95,  // 115: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 116: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	11,  // 117: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	98,  // 118: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	96,  // 119: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	99,  // 120: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 121: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	11,  // 122: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	123, // 123: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	123, // 124: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	100, // 125: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	100, // 126: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	105, // 127: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	123, // 128: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	123, // 129: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	114, // 130: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	110, // 131: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	8,   // 132: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	111, // 133: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	122, // 134: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	123, // 135: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	113, // 136: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	112, // 137: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	123, // 138: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	123, // 139: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 140: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	123, // 141: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	115, // 142: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	90,  // 143: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	123, // 144: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	123, // 145: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	118, // 146: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	29,  // 147: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	67,  // 148: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	123, // 149: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	29,  // 150: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	32,  // 151: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	34,  // 152: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	36,  // 153: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	38,  // 154: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	40,  // 155: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	42,  // 156: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	44,  // 157: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	46,  // 158: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	48,  // 159: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	50,  // 160: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	52,  // 161: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	54,  // 162: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	56,  // 163: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	58,  // 164: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	60,  // 165: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	62,  // 166: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	68,  // 167: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	70,  // 168: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	75,  // 169: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	77,  // 170: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	79,  // 171: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	82,  // 172: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	93,  // 173: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	101, // 174: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	103, // 175: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	106, // 176: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	108, // 177: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	116, // 178: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	31,  // 179: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	33,  // 180: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	35,  // 181: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	37,  // 182: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	39,  // 183: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	41,  // 184: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	43,  // 185: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	45,  // 186: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	47,  // 187: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	49,  // 188: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	51,  // 189: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	53,  // 190: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	55,  // 191: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	57,  // 192: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	59,  // 193: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	61,  // 194: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	63,  // 195: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	69,  // 196: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	71,  // 197: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	76,  // 198: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	78,  // 199: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	80,  // 200: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	83,  // 201: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	97,  // 202: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	102, // 203: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	104, // 204: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	107, // 205: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	109, // 206: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	117, // 207: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	179, // [179:208] is the sub-list for method output_type
-	150, // [150:179] is the sub-list for method input_type
-	150, // [150:150] is the sub-list for extension type_name
-	150, // [150:150] is the sub-list for extension extendee
-	0,   // [0:150] is the sub-list for field type_name
+	124, // 43: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	9,   // 44: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	9,   // 45: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	9,   // 46: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	10,  // 47: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	11,  // 48: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	22,  // 49: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	128, // 50: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	10,  // 51: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	11,  // 52: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	25,  // 53: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	10,  // 54: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 55: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 56: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 57: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 58: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
+	10,  // 59: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	12,  // 60: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 61: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 62: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	11,  // 63: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	22,  // 64: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	22,  // 65: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	12,  // 66: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 67: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
+	126, // 68: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	22,  // 69: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	65,  // 70: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	12,  // 71: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	66,  // 72: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	12,  // 73: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	12,  // 74: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	25,  // 75: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	12,  // 76: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	11,  // 77: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	11,  // 78: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	64,  // 79: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	67,  // 80: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	126, // 81: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	126, // 82: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	126, // 83: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	12,  // 84: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	129, // 85: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	81,  // 86: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	72,  // 87: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	73,  // 88: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	74,  // 89: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	126, // 90: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	126, // 91: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	126, // 92: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	126, // 93: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	129, // 94: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 95: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	130, // 96: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	81,  // 97: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	126, // 98: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	131, // 99: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	84,  // 100: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	92,  // 101: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	85,  // 102: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	126, // 103: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	87,  // 104: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	88,  // 105: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 106: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	89,  // 107: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	90,  // 108: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	132, // 109: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	86,  // 110: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	133, // 111: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	134, // 112: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	126, // 113: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	126, // 114: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	126, // 115: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	91,  // 116: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	93,  // 117: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	95,  // 118: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	96,  // 119: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 120: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	11,  // 121: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	99,  // 122: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	97,  // 123: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	100, // 124: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 125: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	11,  // 126: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	126, // 127: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	126, // 128: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	101, // 129: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	101, // 130: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	106, // 131: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	126, // 132: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	126, // 133: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	115, // 134: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	111, // 135: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	8,   // 136: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	112, // 137: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	125, // 138: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	126, // 139: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	114, // 140: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	113, // 141: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	126, // 142: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	126, // 143: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 144: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	126, // 145: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	117, // 146: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	91,  // 147: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	126, // 148: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	116, // 149: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	126, // 150: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	126, // 151: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	120, // 152: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	29,  // 153: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	67,  // 154: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	126, // 155: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	29,  // 156: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	32,  // 157: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	34,  // 158: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	36,  // 159: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	38,  // 160: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	40,  // 161: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	42,  // 162: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	44,  // 163: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	46,  // 164: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	48,  // 165: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	50,  // 166: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	52,  // 167: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	54,  // 168: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	56,  // 169: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	58,  // 170: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	60,  // 171: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	62,  // 172: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	68,  // 173: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	70,  // 174: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	75,  // 175: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	77,  // 176: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	79,  // 177: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	82,  // 178: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	94,  // 179: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	102, // 180: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	104, // 181: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	107, // 182: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	109, // 183: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	118, // 184: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	31,  // 185: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	33,  // 186: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	35,  // 187: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	37,  // 188: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	39,  // 189: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	41,  // 190: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	43,  // 191: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	45,  // 192: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	47,  // 193: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	49,  // 194: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	51,  // 195: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	53,  // 196: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	55,  // 197: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	57,  // 198: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	59,  // 199: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	61,  // 200: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	63,  // 201: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	69,  // 202: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	71,  // 203: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	76,  // 204: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	78,  // 205: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	80,  // 206: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	83,  // 207: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	98,  // 208: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	103, // 209: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	105, // 210: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	108, // 211: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	110, // 212: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	119, // 213: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	185, // [185:214] is the sub-list for method output_type
+	156, // [156:185] is the sub-list for method input_type
+	156, // [156:156] is the sub-list for extension type_name
+	156, // [156:156] is the sub-list for extension extendee
+	0,   // [0:156] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -9963,19 +10250,20 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Link)(nil),
 		(*NetworkEvent_Fault)(nil),
 		(*NetworkEvent_Trace)(nil),
+		(*NetworkEvent_Member)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[78].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[83].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[89].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[91].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[94].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[84].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[90].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[92].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[95].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   114,
+			NumMessages:   117,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -49,7 +49,7 @@ def server() -> Iterator[str]:
 def create_network(server: str) -> StartNetwork:
     """A function that creates a network on the shared server. It takes the network options of ``Network.start``."""
 
-    def create(topology: str = "line", **options: Any) -> Network:
+    def create(topology: str | None = "line", **options: Any) -> Network:
         return Network.create(server, build_create_request(topology=topology, **options))
 
     return create

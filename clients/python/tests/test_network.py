@@ -53,6 +53,18 @@ def test_nodes_join_the_cluster_of_their_network(create_network: StartNetwork) -
     assert (info.cluster, info.stalls) == ("red", [])
 
 
+def test_self_organizing_cluster_detects_a_crash(create_network: StartNetwork) -> None:
+    network = create_network(None, nodes=6, join="n1", encrypted=True, tags={"role": "worker"})
+    info = network.info()
+    assert (info.join, info.membership, info.encrypted) == (["n1"], True, True)
+    network.await_converged()
+    network.crash("n1")
+    network.await_converged()
+    membership = network.report().membership
+    assert membership is not None
+    assert (membership.detection_count, membership.false_failure_count) == (5, 0)
+
+
 def test_messages_carry_topics_and_bytes_in_a_cluster(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2, cluster="red")
     with network.watch(topic="raw") as watch:

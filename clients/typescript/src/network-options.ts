@@ -30,7 +30,7 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
 export interface NetworkOptions extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed'> {
   /**
    * Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a
-   * number.
+   * number. Omit it if `join` is set, as in `{ nodes: 12, join: ['n1'] }`: the nodes then choose their own neighbors.
    */
   readonly topology?: string | undefined;
   /**
@@ -60,7 +60,8 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
     throw invalidRequest('the shape option cannot be combined with the topology option or a node count');
   const count = typeof nodes === 'number' ? nodes : request.names?.length;
   if (count === undefined) throw invalidRequest(`topology "${topology}" requires a number of nodes, such as nodes: 5`);
-  return { ...request, shape: { $case: 'topology', value: { name: topology ?? 'ring', nodes: count } } };
+  const name = topology ?? (request.join?.length ? '' : 'ring');
+  return { ...request, shape: { $case: 'topology', value: { name, nodes: count } } };
 }
 
 function toEngine(engine: EngineName | NetworkEngine): NetworkEngine {

@@ -14,6 +14,7 @@ import type { DiffFlags, RunPair } from './diff.js';
 import {
   addProgramOptions,
   attachOption,
+  clusterOptions,
   DEFAULT_PORTS,
   delayOption,
   EXTERNAL_NODE_OPTIONS,
@@ -77,6 +78,7 @@ Examples:
   peerster network up --nodes 20 --topology regular:4 --delay 20-50 --loss 0.1
   peerster network up --nodes 5 --topology line --ui-port 12000 --plain
   peerster network up --engine emulated --nodes 50 --topology regular:4
+  peerster network up --nodes 12 --join n1 --encrypted
   peerster network up --record demo.svg
 
 ${TOPOLOGIES_HELP}
@@ -120,7 +122,7 @@ function upParser(io: Io): Parser {
     .addOption(delayOption('100-300', '100-300; 0 with --once'))
     .addOption(lossOption())
     .addOption(seedOption())
-    .addOption(strategyOption().default('mongering'))
+    .addOption(strategyOption().default('mongering', 'mongering, or tree with --join or --membership'))
     .addOption(
       new Option(
         '--engine <name>',
@@ -131,7 +133,9 @@ function upParser(io: Io): Parser {
       attachOption(
         'attach to the running nodes listed in this file; use --nodes to choose how many (see docs/guides/attached-nodes.md)',
       ),
-    )
+    );
+  for (const option of clusterOptions({ strategy: 'tree' })) parser.addOption(option);
+  parser
     .optionsGroup('Port options:')
     .option(
       '--port <port>',

@@ -89,6 +89,28 @@ function parseStrategy(text: string): string {
   return isStrategyName(strategy) ? strategy : mapStrategyPath(strategy, resolve);
 }
 
+/** The options that enable membership and encryption for a network without a network file. */
+export interface ClusterFlags {
+  readonly join?: readonly string[];
+  readonly membership?: boolean;
+  readonly encrypted?: boolean;
+}
+
+/** Creates the options of `ClusterFlags`. `implied` has the other option values that membership implies. */
+export function clusterOptions(implied: object = {}): Option[] {
+  return [
+    new Option(
+      '--join <seeds>',
+      'start a self-organizing cluster whose nodes join through these nodes, for example n1 or n1,n2',
+    )
+      .argParser((text) => text.split(',').map((name) => name.trim()))
+      .conflicts('topology')
+      .implies(implied),
+    new Option('--membership', 'keep member lists and detect failures over the links of the topology').implies(implied),
+    new Option('--encrypted', 'encrypt all datagrams with a cluster key'),
+  ];
+}
+
 export function overrideOption(): Option {
   return new Option(
     '--set <name=value>',

@@ -18,6 +18,7 @@ import {
   renderCompose,
   renderPodman,
 } from '../../testbed/deploy/rendered-network.js';
+import { isSelfOrganizing } from '../../testbed/scenario/membership.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
@@ -53,6 +54,10 @@ export async function renderNetworkFile(platform: Platform, file: string, flags:
   const scenario = await loadScenario(source, { set: flags.set }, io);
   const access = await preparePodAccess(flags);
   const network = withUsageErrors(() => render(platform, scenario, flags, access));
+  if (isSelfOrganizing(scenario))
+    io.err(
+      `note: a self-organizing cluster is deployed without the file's faults, workload and assertions${platform === 'kubernetes' && flags.outputDir === undefined ? `; before you apply the manifests, run: ${network.start.slice(0, 2).join(' && ')}` : ''}\n`,
+    );
   if (flags.outputDir === undefined) return io.out(network.files[network.manifest] as string);
   writeFiles(flags.outputDir, network.files, source);
   io.out(formatNextSteps(network, flags.outputDir, file, flags.set));
@@ -73,7 +78,7 @@ function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): 
 
 /** Formats the commands that deploy the nodes, run the network file against them and remove them. */
 function formatNextSteps(
-  { start, remove }: RenderedNetwork,
+  { start, remove, files }: RenderedNetwork,
   directory: string,
   file: string,
   set: RenderFlags['set'],
@@ -82,7 +87,9 @@ function formatNextSteps(
   const steps = [
     `cd ${formatShellWord(directory)}`,
     ...start,
-    `peerster network run ${path}${formatScenarioFlags({ attach: 'nodes.yaml', set })}`,
+    ...('nodes.yaml' in files
+      ? [`peerster network run ${path}${formatScenarioFlags({ attach: 'nodes.yaml', set })}`]
+      : []),
     remove,
   ];
   return `${steps.join('\n')}\n`;

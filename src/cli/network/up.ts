@@ -29,6 +29,7 @@ import { chooseDefaultSeed } from '../../testbed/runner/default-seed.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
+import { resolveClusterKeys } from '../../testbed/scenario/membership.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { defaultEngineFor, type ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../testbed/scenario/scenario.js';
@@ -41,7 +42,7 @@ import { applyAndPrintRecipes } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';
 import { findWebUiFile } from '../web-files.js';
-import { DEFAULT_PORTS, type ProgramFlags, resolveProgramAssignments } from './options.js';
+import { type ClusterFlags, DEFAULT_PORTS, type ProgramFlags, resolveProgramAssignments } from './options.js';
 import { readAttachedNodes } from './read-network-file.js';
 import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './up-ports.js';
 
@@ -123,7 +124,16 @@ async function openDemoNetwork(
   const nodes = names.map((name) => ({ name }));
   const links = linkFaults(delay, loss);
   const network = await openNetwork(
-    { ...EMPTY_SCENARIO, ...given, engine, nodes, topology: pairs, links, strategy },
+    {
+      ...EMPTY_SCENARIO,
+      ...given,
+      ...resolveClusterKeys(flags),
+      engine,
+      nodes,
+      topology: flags.join ? [] : pairs,
+      links,
+      strategy,
+    },
     { uiPort },
   );
   if (network.engine.time.isVirtual) network.engine.time.setSpeed(once ? DEMO_SPEED.once : DEMO_SPEED.watched);
@@ -147,7 +157,7 @@ function linkFaults(delay: DelayRange, loss: number): LinkFault[] {
 }
 
 /** The options of `peerster network up`. */
-export interface UpFlags extends ProgramFlags {
+export interface UpFlags extends ProgramFlags, ClusterFlags {
   /** Engine that runs the nodes. Defaults to `local`, or to the engine that the external or attached nodes require. */
   readonly engine?: EngineKind;
   /** Path of a file that lists running nodes to attach to. */
@@ -336,9 +346,11 @@ async function runDemoScript(demo: Demo): Promise<void> {
   const { display, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
   display.explain(
-    `${demo.description.sentence}. Each node knows only its neighbors. A client publishes messages on random nodes.`,
+    `${demo.description.sentence}. Each node ${demo.flags.join ? 'chooses its own' : 'knows only its'} neighbors. A client publishes messages on random nodes.`,
   );
   await pauseToRead(demo);
+  // A node that has not joined yet could not reach its own side of the partition.
+  await waitUntil(() => demo.network.members?.isAccurate !== false, demo.flags.timeout * 1_000, demo.signal);
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
   await waitForDelivery(demo, allNodes, () => true);
   await runPartitionPhase(demo);
@@ -540,13 +552,23 @@ const NODE_KINDS: Readonly<Record<EngineKind, string>> = {
   attached: 'attached nodes',
 };
 
-type DescribedFlags = Required<Pick<UpFlags, 'engine' | 'nodes' | 'topology' | 'delay' | 'loss' | 'seed'>>;
+type DescribedFlags = Required<Pick<UpFlags, 'engine' | 'nodes' | 'topology' | 'delay' | 'loss' | 'seed'>> &
+  ClusterFlags;
 
 /** Describes the demo network for the title line and the opening explanation. */
-export function describeDemoNetwork({ engine, nodes, topology, delay, loss, seed }: DescribedFlags): DemoDescription {
+export function describeDemoNetwork({
+  engine,
+  nodes,
+  topology,
+  delay,
+  loss,
+  seed,
+  join,
+}: DescribedFlags): DemoDescription {
   const links = [...formatDelay(delay), ...(loss === 0 ? [] : [`${formatPercent(loss)} packet loss`])];
-  const title = [`Peerster: ${nodes} nodes`, topology, ...links, `seed ${seed}`].join(', ');
-  return { title, sentence: `${nodes} ${NODE_KINDS[engine]}, connected in a ${topology} topology` };
+  const title = [`Peerster: ${nodes} nodes`, join ? 'self-organizing' : topology, ...links, `seed ${seed}`].join(', ');
+  const shape = join ? `joined through ${formatNames(join)}` : `connected in a ${topology} topology`;
+  return { title, sentence: `${nodes} ${NODE_KINDS[engine]}, ${shape}` };
 }
 
 function formatDelay({ min, max }: DelayRange): string[] {

@@ -261,11 +261,21 @@ class NodeRunner {
     }
     if (verbose) lineWriter.write(formatRunning(name, output));
     const { tls, tokenFile } = access ?? {};
+    const boundAddress = this.options.advertise === undefined ? undefined : node.boundAddress;
     if (ready)
       lineWriter.write(
         formatReady(
           name,
-          { gossipAddress, uiAddress, webUrl: page, metricsUrl: metrics?.url, tls, tokenFile, incarnation },
+          {
+            gossipAddress,
+            boundAddress,
+            uiAddress,
+            webUrl: page,
+            metricsUrl: metrics?.url,
+            tls,
+            tokenFile,
+            incarnation,
+          },
           output,
         ),
       );

@@ -3,6 +3,9 @@
 import { invalidSetting } from './errors.js';
 import type { Settings } from './settings.js';
 
+/** The cluster of a node that has seeds or a cluster key but no cluster name. */
+export const DEFAULT_CLUSTER = 'default';
+
 /** Maximum length of a cluster name. Every datagram carries the name. */
 export const MAX_CLUSTER_NAME_BYTES = 32;
 

@@ -131,6 +131,11 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     return this.endpoint.node;
   }
 
+  /** Address (ip:port) of the gossip socket, which may differ from the advertised `info.gossipAddress`. */
+  get boundAddress(): string {
+    return formatAddress(this.socket.address);
+  }
+
   get sendErrorCount(): number {
     return this.socket.sendErrorCount;
   }

@@ -242,7 +242,9 @@ export class DeliveryObstacleFinder {
     }
     if (failures.length > 0) return failures;
     const seeds = (engine.membership?.seeds ?? []).flatMap((name) => engine.find(name) ?? []);
-    return [{ kind: 'no-path', isJoining: true, unavailableNodes: seeds.filter((seed) => engine.state(seed) !== 'up') }];
+    return [
+      { kind: 'no-path', isJoining: true, unavailableNodes: seeds.filter((seed) => engine.state(seed) !== 'up') },
+    ];
   }
 
   /**

@@ -80,7 +80,8 @@ export class RunMonitor {
     this.nodes = nodes;
     for (const create of this.factories) this.extraObservers.push(create(nodes));
     const { options } = this;
-    if (options?.course.usesPeersterProtocol !== true || options.skipsTraffic === true) return { datagramObservers: this.extraObservers };
+    if (options?.course.usesPeersterProtocol !== true || options.skipsTraffic === true)
+      return { datagramObservers: this.extraObservers };
     const checker = new TrafficChecker({
       ...options,
       nameOf: (node) => nodes.nameOf(node),

@@ -10,7 +10,6 @@
 // 2. The hops of a packet are unique by sender, receiver and hop limit. A retransmission replaces the hops that
 //    followed from the earlier transmission, unless that transmission reached the destination.
 
-import { isSelfOrganizing } from '../scenario/membership.js';
 import { setBounded } from '../../core/collections.js';
 import { toHex } from '../../core/hashing/hash.js';
 import type { DataReply, DataRequest, PrivateMessage } from '../../core/protocol/packet.js';
@@ -20,6 +19,7 @@ import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver, SentPacket } from '../engines/network-observer.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { DROP } from '../scenario/links/link-rule.js';
+import { isSelfOrganizing } from '../scenario/membership.js';
 
 /** Maximum numbers of private messages and downloads to retain. The oldest records are discarded first. */
 const MAX_MESSAGES = 1_000;
@@ -171,7 +171,12 @@ export class UnicastTracer implements NetworkObserver {
       hopLimit: packet.hopLimit,
       sentAt: at,
       arrivesAt: delay === DROP ? at : at + delay,
-      fate: delay !== DROP ? this.fateAt(to) : isSelfOrganizing(this.engine) || this.engine.areLinked(from, to) ? 'dropped' : 'unlinked',
+      fate:
+        delay !== DROP
+          ? this.fateAt(to)
+          : isSelfOrganizing(this.engine) || this.engine.areLinked(from, to)
+            ? 'dropped'
+            : 'unlinked',
       faults: this.faults.affecting(from, to),
     };
     if (packet.kind === 'private') this.onMessage(packet, hop);

@@ -2,9 +2,12 @@
 //
 // Consecutively numbered nodes with identical flags become the pods of one StatefulSet. A headless Service gives every
 // pod a DNS name. The output also includes the node list for `peerster network run --attach` and, if needed, a
-// port-forwarding script.
+// port-forwarding script. A self-organizing cluster has no node list, and reads its key from a Secret that the start
+// commands create.
+import { isSelfOrganizing } from '../scenario/membership.js';
 import type { Scenario } from '../scenario/scenario.js';
 import {
+  CLUSTER_KEY_FILE,
   CONTAINER_RESOURCES,
   CONTAINER_SECURITY,
   DnsLabelAllocator,
@@ -13,6 +16,7 @@ import {
   formatManifest,
   formatNodeList,
   GENERATED_HEADER,
+  joinFlags,
   localAddress,
   logEnvironment,
   NODE_IMAGE,
@@ -36,11 +40,13 @@ const MAX_NAME_LENGTH = 52;
 export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'image' | 'access'>): RenderedNetwork {
   const network = new DnsLabelAllocator(MAX_NAME_LENGTH).allocate(scenario.name);
   const labels = { 'app.kubernetes.io/name': 'peerster', 'app.kubernetes.io/instance': network };
+  const keySecret = isSelfOrganizing(scenario) ? `${network}-key` : undefined;
   const sets = nodeSets(scenario, {
     ...options,
     service: network,
     labels,
     secret: `${network}-tls`,
+    keySecret,
     hasDisk: scenario.storage !== undefined,
   });
   const { access } = options;
@@ -55,25 +61,39 @@ export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'ima
         ...renderSecrets(`${network}-tls`, labels, access),
         ...sets.map(renderStatefulSet),
       ]),
-      'nodes.yaml': listNodes(sets, access),
+      ...(keySecret === undefined && { 'nodes.yaml': listNodes(sets, access) }),
       ...script,
     },
     start: [
+      ...(keySecret === undefined
+        ? []
+        : [
+            `peerster cluster-key create ${CLUSTER_KEY_FILE}`,
+            `kubectl create secret generic ${keySecret} --from-file=${CLUSTER_KEY_FILE}`,
+          ]),
       'kubectl apply --filename kubernetes.yaml',
       `kubectl rollout status statefulset --selector=app.kubernetes.io/instance=${network}`,
       ...Object.keys(script).map((file) => `sh ${file} &`),
     ],
-    remove: 'kubectl delete --filename kubernetes.yaml',
+    remove: `kubectl delete --filename kubernetes.yaml${keySecret === undefined ? '' : `; kubectl delete secret ${keySecret}`}`,
   };
 }
 
 function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): NodeSet[] {
   const names = new DnsLabelAllocator(MAX_NAME_LENGTH);
-  return groupNodes(renderNodes(scenario)).map((group) => ({
+  const sets = groupNodes(renderNodes(scenario)).map((group) => ({
     ...common,
     group,
     name: names.allocate(`${common.service}-${group.prefix}`, `${common.service}-${group.names[0]}`),
   }));
+  const join = joinFlags(scenario, listHosts(sets));
+  return sets.map((set) => ({ ...set, group: { ...set.group, flags: [...set.group.flags, ...join] } }));
+}
+
+function listHosts(sets: readonly NodeSet[]): { readonly name: string; readonly host: string }[] {
+  return sets.flatMap((set) =>
+    podNames(set).map((pod, at) => ({ name: set.group.names[at] as string, host: `${pod}.${set.service}` })),
+  );
 }
 
 function renderService(name: string, labels: Readonly<Record<string, string>>): object {
@@ -94,12 +114,9 @@ function renderSecrets(name: string, labels: Readonly<Record<string, string>>, a
 }
 
 function listNodes(sets: readonly NodeSet[], access: PodAccess): string {
-  const nodes = sets.flatMap((set) =>
-    podNames(set).map((pod, at) => ({ name: set.group.names[at] as string, host: `${pod}.${set.service}` })),
-  );
   const apiOf = (host: string, at: number): string =>
     access.kind === 'forwarded' ? localAddress(access.firstPort, at) : `${host}:${NODE_IMAGE.apiPort}`;
-  return formatNodeList(nodes, apiOf, access.kind === 'tls' ? access.directory : undefined);
+  return formatNodeList(listHosts(sets), apiOf, access.kind === 'tls' ? access.directory : undefined);
 }
 
 /** A single node, or a sequence of nodes that differ only in the consecutive numbers at the end of their names. */
@@ -215,6 +232,8 @@ interface NodeSet {
   readonly access: PodAccess;
   /** Name of the Secret that contains the certificates. */
   readonly secret: string;
+  /** Name of the Secret that contains the cluster key, if the cluster is self-organizing. */
+  readonly keySecret: string | undefined;
   /** Whether each node has a persistent volume. The volume outlives the pod and is deleted with the network. */
   readonly hasDisk: boolean;
 }
@@ -264,18 +283,23 @@ function renderPodSpec(set: NodeSet): object {
       ...(set.hasDisk ? [] : [{ name: 'data', emptyDir: {} }]),
       { name: 'tmp', emptyDir: {} }, // Stores the temporary log and keys of a run.
       ...(hasSecret ? [{ name: 'tls', secret: { secretName: set.secret, defaultMode: 0o440 } }] : []),
+      ...(set.keySecret ? [{ name: 'keys', secret: { secretName: set.keySecret, defaultMode: 0o440 } }] : []),
     ],
   };
 }
 
-function renderContainer({ group, image, access, hasDisk }: NodeSet): object {
+function renderContainer({ group, image, access, hasDisk, keySecret }: NodeSet): object {
   const isNumbered = group.first !== undefined;
   const health = (path: string) => ({ httpGet: { path, port: 'metrics' } });
   return {
     name: 'node',
     image,
     imagePullPolicy: 'IfNotPresent',
-    args: ['node', `-name=${escapeVariables(group.prefix)}${isNumbered ? '$(NUMBER)' : ''}`, ...group.flags],
+    args: [
+      'node',
+      `-name=${escapeVariables(group.prefix)}${isNumbered ? '$(NUMBER)' : ''}`,
+      ...group.flags.map(escapeVariables),
+    ],
     env: [
       ...(isNumbered ? [POD_NUMBER] : []),
       ...toEnvList({ ...accessEnvironment(access), ...logEnvironment(hasDisk) }),
@@ -290,6 +314,7 @@ function renderContainer({ group, image, access, hasDisk }: NodeSet): object {
       { name: 'data', mountPath: NODE_IMAGE.data },
       { name: 'tmp', mountPath: '/tmp' },
       ...(access.kind === 'tls' ? [{ name: 'tls', mountPath: SECRET_DIRECTORY, readOnly: true }] : []),
+      ...(keySecret ? [{ name: 'keys', mountPath: NODE_IMAGE.keys, readOnly: true }] : []),
     ],
   };
 }

@@ -3,14 +3,17 @@
 //
 // This file contains the parts that all platforms share, followed by the renderers for Docker Compose and Podman, which
 // run the containers on one machine. The Kubernetes renderer is in kubernetes.ts. Containers start without neighbors;
-// the attached engine links them when a run starts.
+// the attached engine links them when a run starts. A self-organizing cluster is the exception: its nodes join through
+// their seeds on their own, and always have a cluster key. No generated file contains that key.
 import { Document, isScalar, visit } from 'yaml';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { settings } from '../../core/protocol/settings.js';
+import { checkMembership } from '../scenario/checks/membership.js';
 import { nodeCountProblem } from '../scenario/checks/scenario.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { addedNodes, applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
 import type { ScenarioNode } from '../scenario/scenario-node.js';
 import { checkSettingsWithoutStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
@@ -49,13 +52,30 @@ export interface RenderedNode {
  */
 export function renderNodes(scenario: Scenario): RenderedNode[] {
   checkRenderable(scenario);
-  const nodes = [...scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)), ...addedNodes(scenario)];
+  // No run controls a self-organizing cluster, so its timeline does not apply.
+  const later = isSelfOrganizing(scenario) ? [] : addedNodes(scenario);
+  const nodes = [...scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)), ...later];
   return nodes.map((node) => ({ name: node.name, flags: flagsOf(node, scenario) }));
 }
 
-function flagsOf({ strategy, settings: own }: ScenarioNode, scenario: Scenario): readonly string[] {
+/**
+ * Returns the `-join` flag with the seeds of a self-organizing cluster, or no flags for another network.
+ *
+ * @param nodes The host name of every node.
+ */
+export function joinFlags({ membership }: Scenario, nodes: readonly Pick<PublishedNode, 'name' | 'host'>[]): string[] {
+  const seeds = nodes.filter(({ name }) => membership?.seeds.includes(name));
+  return seeds.length === 0 ? [] : [`-join=${seeds.map(({ host }) => `${host}:${NODE_IMAGE.gossipPort}`).join(',')}`];
+}
+
+function flagsOf({ strategy, settings: own, tags }: ScenarioNode, scenario: Scenario): readonly string[] {
+  const memberFlags = [
+    `-cluster=${scenario.cluster}`,
+    `-cluster-key=${CLUSTER_KEY_PATH}`,
+    ...Object.entries({ ...scenario.membership?.tags, ...tags }).map(([key, value]) => `-tag=${key}=${value}`),
+  ];
   return [
-    '-allow-attach',
+    ...(isSelfOrganizing(scenario) ? memberFlags : ['-allow-attach']),
     `-strategy=${strategy ?? strategyOf(scenario)}`,
     `-set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
   ];
@@ -72,6 +92,8 @@ function checkRenderable(scenario: Scenario): void {
   const problem = findProblem(scenario);
   if (problem !== undefined) throw new PeersterError('UNSUPPORTED', problem);
   checkSettingsWithoutStrategy(scenario);
+  if (isSelfOrganizing(scenario)) return;
+  checkMembership({ ...scenario, engine: 'attached' });
   for (const fault of scenario.links) checkAttachedFault(fault);
   for (const { action } of scenario.timeline) if (action.do === 'fault') checkAttachedFault(action.fault);
 }
@@ -85,7 +107,7 @@ function findProblem(scenario: Scenario): string | undefined {
     return `strategy: the container image cannot compile the custom strategy ${strategy}; use mongering, tree or simple`;
   if (storage !== undefined && storage !== RELIABLE_DISK)
     return 'storage: disk faults require the emulated engine; set "storage: true" or use the "emulated" engine';
-  if (churn.some(({ kind }) => kind === 'joins'))
+  if (churn.some(({ kind }) => kind === 'joins') && !isSelfOrganizing(scenario))
     return 'churn: containers cannot be started while the network is running; schedule each joining node with an "add" action in the timeline, or use the "emulated" engine';
   if (pcap !== undefined)
     return 'pcap: packet capture is not supported because containers exchange datagrams directly; remove "pcap"';
@@ -162,7 +184,19 @@ export const NODE_IMAGE = {
   data: '/data',
   /** Directory in which nodes generate their certificate authority and certificates. */
   certificates: '/data/tls',
+  /** Mount point of the volume or Secret that contains the cluster key. */
+  keys: '/keys',
 } as const;
+
+export const CLUSTER_KEY_FILE = 'cluster.key';
+const CLUSTER_KEY_PATH = `${NODE_IMAGE.keys}/${CLUSTER_KEY_FILE}`;
+
+/** A command that creates the cluster key unless it exists. It uses Node.js because some base images have no shell. */
+const CREATE_KEY_COMMAND = [
+  'node',
+  '-e',
+  `fs.existsSync('${CLUSTER_KEY_PATH}') || child_process.spawnSync('peerster', ['cluster-key', 'create', '${CLUSTER_KEY_PATH}'], { stdio: 'inherit' })`,
+];
 
 /**
  * Formats the node list for `peerster network run --attach`.
@@ -291,7 +325,9 @@ interface PublishedNode extends RenderedNode {
 /** Returns the nodes of a scenario, each with a unique host name that starts with `prefix`. */
 function publishedNodes(scenario: Scenario, prefix = ''): readonly PublishedNode[] {
   const labels = new DnsLabelAllocator();
-  return renderNodes(scenario).map((node) => ({ ...node, host: labels.allocate(prefix + node.name) }));
+  const nodes = renderNodes(scenario).map((node) => ({ ...node, host: labels.allocate(prefix + node.name) }));
+  const join = joinFlags(scenario, nodes);
+  return nodes.map((node) => ({ ...node, flags: [...node.flags, ...join] }));
 }
 
 function listPublishedNodes(nodes: readonly PublishedNode[], { firstPort, isInsecure }: PublishedOptions): string {
@@ -333,22 +369,24 @@ export function renderCompose(scenario: Scenario, options: PublishedOptions): Re
     node.host,
     {
       '<<': shared,
-      command: ['node', `-name=${escapeVariables(node.name)}`, ...node.flags],
+      command: ['node', `-name=${node.name}`, ...node.flags].map(escapeVariables),
       ports: [`${localAddress(options.firstPort, at)}:${NODE_IMAGE.apiPort}`],
     },
   ]);
+  const hasKey = isSelfOrganizing(scenario);
+  const volumes = [...(options.isInsecure ? [] : [CERTIFICATE_VOLUME]), ...(hasKey ? [KEY_VOLUME] : [])];
   const project = {
     name: new DnsLabelAllocator().allocate(scenario.name),
     'x-node': shared,
-    services: Object.fromEntries(services),
-    ...(!options.isInsecure && { volumes: { [CERTIFICATE_VOLUME]: {} } }),
+    services: { ...(hasKey && { [KEY_SERVICE]: keyServiceConfig(options) }), ...Object.fromEntries(services) },
+    ...(volumes.length > 0 && { volumes: Object.fromEntries(volumes.map((volume) => [volume, {}])) }),
   };
   const script = certificateScript(`docker compose cp ${nodes[0]?.host}`, options);
   return {
     manifest: 'compose.yaml',
     files: {
       'compose.yaml': formatManifest('docker compose', [project], { shareObjects: true }),
-      'nodes.yaml': listPublishedNodes(nodes, options),
+      ...(!isSelfOrganizing(scenario) && { 'nodes.yaml': listPublishedNodes(nodes, options) }),
       ...script,
     },
     start: ['docker compose up --detach --wait', ...Object.keys(script).map((file) => `sh ${file}`)],
@@ -359,8 +397,22 @@ export function renderCompose(scenario: Scenario, options: PublishedOptions): Re
 /** Name of the volume that contains the certificate authority and the certificates of all nodes. */
 const CERTIFICATE_VOLUME = 'tls';
 
-/** Returns the Compose configuration that all services share. */
+const KEY_VOLUME = 'keys';
+/** Name of the service that creates the cluster key. No node has this host name, because it contains an underscore. */
+const KEY_SERVICE = 'create_key';
+
+function keyServiceConfig({ image }: PublishedOptions): object {
+  const volumes = [`${KEY_VOLUME}:${NODE_IMAGE.keys}`];
+  return { image, entrypoint: CREATE_KEY_COMMAND, healthcheck: { disable: true }, network_mode: 'none', volumes };
+}
+
+/** Returns the Compose configuration that all nodes share. */
 function sharedServiceConfig(scenario: Scenario, options: PublishedOptions): object {
+  const hasKey = isSelfOrganizing(scenario);
+  const volumes = [
+    ...(options.isInsecure ? [] : [`${CERTIFICATE_VOLUME}:${NODE_IMAGE.certificates}`]),
+    ...(hasKey ? [`${KEY_VOLUME}:${NODE_IMAGE.keys}:ro`] : []),
+  ];
   return {
     image: options.image,
     environment: publishedEnvironment(scenario, options),
@@ -370,7 +422,8 @@ function sharedServiceConfig(scenario: Scenario, options: PublishedOptions): obj
     cap_drop: ['ALL'],
     security_opt: ['no-new-privileges:true'],
     mem_limit: NODE_CONTAINER_MEMORY.limit.toLowerCase().replace('i', ''),
-    ...(!options.isInsecure && { volumes: [`${CERTIFICATE_VOLUME}:${NODE_IMAGE.certificates}`] }),
+    ...(volumes.length > 0 && { volumes }),
+    ...(hasKey && { depends_on: { [KEY_SERVICE]: { condition: 'service_completed_successfully' } } }),
   };
 }
 
@@ -383,39 +436,50 @@ export function renderPodman(scenario: Scenario, options: PublishedOptions): Ren
   const network = new DnsLabelAllocator().allocate(scenario.name);
   // All pods on a machine share one namespace, so prefix the pod names with the network name to avoid collisions.
   const nodes = publishedNodes(scenario, `${network}-`);
-  const volume = `${network}-tls`;
+  const volumes = [
+    ...(options.isInsecure ? [] : [{ name: 'tls', claimName: `${network}-tls`, mountPath: NODE_IMAGE.certificates }]),
+    ...(isSelfOrganizing(scenario)
+      ? [{ name: KEY_VOLUME, claimName: `${network}-keys`, mountPath: NODE_IMAGE.keys }]
+      : []),
+  ];
   const environment = publishedEnvironment(scenario, options);
-  const pods = nodes.map((node, at) => renderPod(node, at, { ...options, volume, environment }));
+  const pods = nodes.map((node, at) => renderPod(node, at, { ...options, volumes, environment }));
   const script = certificateScript(`podman cp ${nodes[0]?.host}-node`, options);
   return {
     manifest: 'pods.yaml',
     files: {
       'pods.yaml': formatManifest('podman kube play', pods),
-      'nodes.yaml': listPublishedNodes(nodes, options),
+      ...(!isSelfOrganizing(scenario) && { 'nodes.yaml': listPublishedNodes(nodes, options) }),
       ...script,
     },
     start: ['podman kube play pods.yaml', ...Object.keys(script).map((file) => `sh ${file}`)],
-    remove: `podman kube down pods.yaml${options.isInsecure ? '' : `; podman volume rm ${volume}`}`,
+    remove: ['podman kube down pods.yaml', ...volumes.map(({ claimName }) => `podman volume rm ${claimName}`)].join(
+      '; ',
+    ),
   };
 }
 
 interface PodOptions extends PublishedOptions {
-  /** Name of the volume that contains the certificate authority and the certificates of all nodes. */
-  readonly volume: string;
+  /** The volumes that all pods share, for the certificates and the cluster key. */
+  readonly volumes: readonly { readonly name: string; readonly claimName: string; readonly mountPath: string }[];
   readonly environment: Environment;
 }
 
 function renderPod({ name, host, flags }: PublishedNode, at: number, options: PodOptions): object {
   const [hostIP, hostPort] = localAddress(options.firstPort, at).split(':');
+  const { image, volumes } = options;
+  const volumeMounts = volumes.map(({ name: volume, mountPath }) => ({ name: volume, mountPath }));
+  const createKey = { name: 'create-key', image, command: CREATE_KEY_COMMAND, volumeMounts };
   return {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: host },
     spec: {
+      ...(volumes.some((volume) => volume.name === KEY_VOLUME) && { initContainers: [createKey] }),
       containers: [
         {
           name: 'node',
-          image: options.image,
+          image,
           args: ['node', ...flags],
           env: toEnvList({
             // Pass the node's name in the environment, because Podman versions differ in whether they unescape $$ in
@@ -428,10 +492,12 @@ function renderPod({ name, host, flags }: PublishedNode, at: number, options: Po
           ports: [{ containerPort: NODE_IMAGE.apiPort, hostIP, hostPort: Number(hostPort) }],
           resources: CONTAINER_RESOURCES,
           securityContext: CONTAINER_SECURITY,
-          ...(!options.isInsecure && { volumeMounts: [{ name: 'tls', mountPath: NODE_IMAGE.certificates }] }),
+          ...(volumes.length > 0 && { volumeMounts }),
         },
       ],
-      ...(!options.isInsecure && { volumes: [{ name: 'tls', persistentVolumeClaim: { claimName: options.volume } }] }),
+      ...(volumes.length > 0 && {
+        volumes: volumes.map(({ name: volume, claimName }) => ({ name: volume, persistentVolumeClaim: { claimName } })),
+      }),
     },
   };
 }

@@ -192,6 +192,7 @@ export function resolveNodeMembership(
 export interface NodeConfig {
   readonly name: string;
   readonly cluster: string | undefined;
+  readonly membership: NodeMembership | undefined;
   readonly settings: Settings;
   readonly strategy: NamedStrategy;
   readonly program: ExternalProgram | undefined;
@@ -200,7 +201,7 @@ export interface NodeConfig {
 
 /** Combines a node's options with the network's defaults. Throws INVALID_SETTING or UNSUPPORTED. */
 export function resolveNodeConfig(
-  network: Pick<EngineOptions, 'cluster' | 'seed' | 'settings' | 'strategy' | 'strategies'>,
+  network: Pick<EngineOptions, 'cluster' | 'membership' | 'seed' | 'settings' | 'strategy' | 'strategies'>,
   scenarioNode: ScenarioNode,
   instance: number,
 ): NodeConfig {
@@ -209,6 +210,7 @@ export function resolveNodeConfig(
   return {
     name,
     cluster: network.cluster,
+    membership: resolveNodeMembership(scenarioNode, network),
     settings: resolveNodeSettings(scenarioNode, network.settings),
     strategy: resolveNodeStrategy(scenarioNode, network),
     program,

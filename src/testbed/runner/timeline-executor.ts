@@ -11,7 +11,12 @@ import { threefry } from '../scenario/links/link-random.js';
 import { checkLinksCanChange } from '../scenario/membership.js';
 import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
 import { type InitialState, planTimelineIncrementally } from '../scenario/timeline/plan-timeline.js';
-import { changesLinks, describeAction, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
+import {
+  changesLinks,
+  describeAction,
+  type TimelineAction,
+  type TimelineEntry,
+} from '../scenario/timeline/timeline-entry.js';
 import { type Incremental, runToCompletion } from '../scenario/topology/incremental.js';
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 

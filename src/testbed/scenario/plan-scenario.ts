@@ -36,7 +36,11 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
   const { topology } = scenario;
   return {
     topology: moved === undefined || typeof topology === 'string' ? topology : [...topology, ...moved.links],
-    entries: [...scenario.timeline, ...(moved?.entries ?? []), ...(isSelfOrganizing(scenario) ? churned.flat().map(withoutNeighbors) : churned.flat())],
+    entries: [
+      ...scenario.timeline,
+      ...(moved?.entries ?? []),
+      ...(isSelfOrganizing(scenario) ? churned.flat().map(withoutNeighbors) : churned.flat()),
+    ],
   };
 }
 

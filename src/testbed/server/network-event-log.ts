@@ -5,6 +5,7 @@ import { stringToEnum } from '../../api/messages/enums.js';
 import { toTraceEvent } from '../../api/messages/event-messages.js';
 import { splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
+import { MemberChangeReason, MemberState } from '../../gen/peerster/v1/node.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
@@ -17,7 +18,7 @@ export interface NetworkEventEntry {
   readonly at: number;
   /** The node at which the event occurred. Undefined for fault events, which apply to links. */
   readonly node?: number;
-  /** The other end of the link, for link and packet events. */
+  /** The other end of the link, for link and packet events, or the member that changed. */
   readonly other?: number;
   /** The rumor's origin, if the event is the acceptance of a rumor. */
   readonly origin?: string;
@@ -61,7 +62,7 @@ const DEFAULT_CAPACITY = 65_536;
 /**
  * A ring buffer of a network's most recent events, numbered from 0.
  *
- * Changes to nodes, links and faults are always recorded. Recording packets and deliveries is expensive, so it starts
+ * Changes to nodes, links, members and faults are always recorded. Recording packets and deliveries is expensive, so it starts
  * with the first reader. It then stays enabled so that readers can resume.
  *
  * Invariant: every position from `oldest` up to, but not including, `end` can be read.
@@ -86,6 +87,17 @@ export class NetworkEventLog {
       onLinkChange: (at, node, other, up) => {
         const payload = () => ({ $case: 'link', value: { peer: this.nameOf(other), up } }) as const;
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_LINK, at, node, other, payload });
+      },
+      wants: (kind) => kind === 'member' && engine.membership !== undefined,
+      onEvent: (at, node, event) => {
+        if (event.kind !== 'member') return;
+        const value = {
+          name: event.member.name,
+          state: stringToEnum(MemberState, event.member.state),
+          reason: stringToEnum(MemberChangeReason, event.reason),
+        };
+        const [kind, other] = [api.NetworkEventKind.NETWORK_EVENT_KIND_MEMBER, engine.find(value.name) ?? node];
+        this.append({ kind, at, node, other, payload: () => ({ $case: 'member', value }) });
       },
     });
   }

@@ -47,6 +47,9 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     failure: network.failure?.message ?? '',
     strategy: hosted.strategy,
     cluster: network.scenario.cluster ?? '',
+    join: [...(engine.membership?.seeds ?? [])],
+    membership: engine.membership !== undefined,
+    encrypted: network.scenario.encrypted,
   };
 }
 

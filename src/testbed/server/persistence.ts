@@ -1,6 +1,6 @@
 // Persistence of networks across server restarts. The server writes a `NetworkSnapshot` after every command. To restore
 // a network, it repeats the original CreateNetwork request and then applies the differences in the snapshot.
-import { isSelfOrganizing } from '../scenario/membership.js';
+
 import { randomUUID } from 'node:crypto';
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
@@ -11,6 +11,7 @@ import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
 import { readFaultKind, readLinkSelection, toFaultMessage } from '../engines/fault-messages.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
+import { isSelfOrganizing } from '../scenario/membership.js';
 import { matchesPatterns, unmatchedPatterns } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { NodeState } from '../scenario/scenario-node.js';

@@ -299,3 +299,34 @@ test('renderKubernetes runs pods as an unprivileged user, with health probes and
     volumeMounts: expect.arrayContaining([{ name: 'tmp', mountPath: '/tmp' }]),
   });
 });
+
+describe('a self-organizing cluster', () => {
+  const cluster = scenarioOf('nodes: 3\njoin: [n1, n2]\ntags: { cost: $5 }');
+  const optionsOf = (args: readonly string[]) => parseNodeArguments(parseFlags(NODE_FLAGS, args.slice(1), {}));
+
+  test('joins through pod names and mounts a Secret that the start commands create', () => {
+    const network = renderKubernetes(cluster, { image: 'peerster', access: { kind: 'insecure' } });
+    const [service, set, ...others] = documentsOf(network);
+    expect([service.spec, others]).toMatchObject([{ clusterIP: 'None', publishNotReadyAddresses: true }, []]);
+    const { containers, volumes } = set.spec.template.spec;
+    expect(optionsOf(containers[0].args)).toMatchObject({
+      join: ['lab-n-1.lab:5000', 'lab-n-2.lab:5000'],
+      clusterKey: '/keys/cluster.key',
+      tags: { cost: '$$5' },
+    });
+    expect(volumes).toContainEqual({ name: 'keys', secret: { secretName: 'lab-key', defaultMode: 0o440 } });
+    expect(network.start).toContain('kubectl create secret generic lab-key --from-file=cluster.key');
+    expect(Object.keys(network.files)).toEqual(['kubernetes.yaml']);
+  });
+
+  test('creates the key in a volume before the Compose services and Podman pods start', () => {
+    const [{ services }] = documentsOf<{ services: Record<string, { command: string[] }> }>(
+      renderCompose(cluster, OPTIONS),
+    );
+    expect(services).toMatchObject({ create_key: { volumes: ['keys:/keys'] }, n3: { depends_on: { create_key: {} } } });
+    expect(optionsOf(services['n3']?.command ?? []).join).toEqual(['n1:5000', 'n2:5000']);
+    const [pod] = documentsOf(renderPodman(cluster, OPTIONS));
+    expect(pod.spec).toMatchObject({ initContainers: [{ name: 'create-key' }] });
+    expect(optionsOf(pod.spec.containers[0].args).join).toEqual(['lab-n1:5000', 'lab-n2:5000']);
+  });
+});

@@ -97,6 +97,10 @@ class NetworkOptions(TypedDict, total=False):
     settings: Mapping[str, float] | None
     strategy: str | None
     cluster: str | None
+    join: str | Sequence[str]
+    membership: bool
+    tags: Mapping[str, str] | None
+    encrypted: bool
     delay: Seconds | None
     loss: float
     max_output_lines: int
@@ -120,6 +124,10 @@ def build_create_request(
     settings: Mapping[str, float] | None = None,
     strategy: str | None = None,
     cluster: str | None = None,
+    join: str | Sequence[str] = (),
+    membership: bool = False,
+    tags: Mapping[str, str] | None = None,
+    encrypted: bool = False,
     delay: Seconds | None = None,
     loss: float = 0.0,
     max_output_lines: int = 0,
@@ -135,6 +143,10 @@ def build_create_request(
         program=_program_message(external, interface),
         strategy=strategy or "",
         cluster=cluster or "",
+        join=[join] if isinstance(join, str) else join,
+        membership=membership,
+        tags=tags,
+        encrypted=encrypted,
         storage=storage,
     )
     if file is not None:
@@ -145,6 +157,8 @@ def build_create_request(
     links = pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss)
     request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links))
     if topology is None:
+        if request.join:
+            request.topology.nodes = nodes
         return request
     if isinstance(topology, str):
         request.topology.CopyFrom(pb.Topology(name=topology, nodes=nodes))

@@ -257,6 +257,8 @@ class NetworkEventKind(_StrEnum):
     """A fault was injected or healed."""
     TRACE = "trace"
     """A node recorded an event in its trace."""
+    MEMBER = "member"
+    """A member changed in a node's member list."""
 
 
 class FaultKind(_StrEnum):

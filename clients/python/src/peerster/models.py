@@ -599,6 +599,9 @@ class NetworkInfo:
         failure: Description of the first scheduled action that failed. Empty if none has failed.
         strategy: Default dissemination strategy of the nodes.
         cluster: Name of the cluster that all nodes belong to. Empty if they belong to no cluster.
+        join: Names of the seeds, if the network is a self-organizing cluster.
+        membership: True if the nodes keep member lists and detect failures.
+        encrypted: True if the nodes encrypt their datagrams.
         nodes: The first 1,000 nodes. ``Network.node_statuses`` returns all nodes.
         links: The first 10,000 links.
         faults: Active faults.
@@ -619,6 +622,9 @@ class NetworkInfo:
     failure: str
     strategy: str
     cluster: str
+    join: list[str]
+    membership: bool
+    encrypted: bool
     nodes: list[NodeStatus]
     links: list[Link]
     faults: list[ActiveFault]
@@ -688,6 +694,21 @@ class FaultEvent:
 
 
 @dataclass(frozen=True)
+class MemberEvent:
+    """A change to a member, as seen by one node.
+
+    Attributes:
+        name: Name of the member.
+        state: State of the member after the change.
+        reason: Reason for the change.
+    """
+
+    name: str
+    state: MemberState
+    reason: MemberChangeReason
+
+
+@dataclass(frozen=True)
 class NetworkEvent:
     """An event in a network. Only the payload field that corresponds to ``kind`` is set.
 
@@ -702,6 +723,7 @@ class NetworkEvent:
         link: Payload for LINK.
         fault: Payload for FAULT.
         trace: Payload for TRACE.
+        member: Payload for MEMBER.
     """
 
     kind: NetworkEventKind
@@ -714,6 +736,7 @@ class NetworkEvent:
     link: LinkEvent | None
     fault: FaultEvent | None
     trace: TraceEvent | None
+    member: MemberEvent | None
 
 
 @dataclass(frozen=True)
@@ -924,6 +947,25 @@ class PacketTotal:
 
 
 @dataclass(frozen=True)
+class MembershipReport:
+    """The accuracy of the member lists. An outage lasts while a node lists a member as alive that it cannot reach.
+
+    Attributes:
+        detection_time: Duration of the longest outage in seconds, whether or not it was detected.
+        detection_count: Number of outages that ended because the node reported the member as failed or left.
+        undetected_count: Number of outages that have not been detected yet.
+        false_failure_count: Number of times that a node reported a running, reachable member as failed.
+        missing_count: Number of pairs of a node and a reachable member that the node does not list as alive.
+    """
+
+    detection_time: float | None
+    detection_count: int
+    undetected_count: int
+    false_failure_count: int
+    missing_count: int
+
+
+@dataclass(frozen=True)
 class Report:
     """A network's statistics since its creation, or since the end of its warm-up.
 
@@ -951,6 +993,7 @@ class Report:
         lower_bound_time: Minimum time needed to reach the last node, in seconds. None if the bound is unknown.
         rumors_per_delivery: Rumors sent per delivery. One packet can carry several rumors.
         max_packets_per_node: Number of packets that the busiest node sent.
+        membership: Accuracy of the member lists. None if the network has no membership.
         result: Outcome of the run so far.
         digest: SHA-256 digest of the run. Empty unless the network was created with ``digest``.
         json: The full report as a JSON document.
@@ -977,6 +1020,7 @@ class Report:
     lower_bound_time: float | None
     rumors_per_delivery: float
     max_packets_per_node: int
+    membership: MembershipReport | None
     result: RunResult
     digest: str
     json: str = field(repr=False)

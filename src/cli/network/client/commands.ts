@@ -12,6 +12,7 @@ import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { escapeName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
+import { MemberChangeReason, MemberState } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import {
   FAULT_DURATION_FIELDS,
@@ -27,6 +28,7 @@ import { type CredentialFlags, parseDurationMs, readCredentials } from '../../co
 import { ErrorWithHint, type Io, UsageError } from '../../io.js';
 import { printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
+import type { ClusterFlags } from '../options.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
 
 /** The options shared by all commands that call a network server. */
@@ -122,7 +124,7 @@ function formatJsonDuration(value: unknown): unknown {
   return `${Number(seconds) + nanos / 1e9}s`;
 }
 
-interface CreateFlags {
+interface CreateFlags extends ClusterFlags {
   readonly topology?: string;
   readonly nodes?: number;
   readonly engine?: EngineKind;
@@ -139,8 +141,15 @@ export async function create(
   [file]: readonly string[],
 ): Promise<HandlerOutput> {
   const { engine = 'unspecified', topology, nodes, seed, strategy = '' } = flags;
-  if ((file === undefined) === (topology === undefined))
-    throw new UsageError('specify either a network file or --topology (with optional --nodes)');
+  const { join = [], membership = false, encrypted = false } = flags;
+  if ((file === undefined) === (topology === undefined && join.length === 0))
+    throw new UsageError(
+      'specify either a network file or --topology (with optional --nodes); --join replaces --topology',
+    );
+  if (file !== undefined && (membership || encrypted))
+    throw new UsageError(
+      `--membership and --encrypted cannot be combined with a network file; set these keys in ${file}`,
+    );
   if (file !== undefined && nodes !== undefined)
     throw new UsageError(`--nodes cannot be combined with a network file; set the number of nodes in ${file}`);
   if (file !== undefined && flags.storage)
@@ -151,10 +160,13 @@ export async function create(
     ...(seed !== undefined && { seed: BigInt(seed) }),
     strategy,
     cluster: flags.cluster ?? '',
+    join: [...join],
+    membership,
+    encrypted,
     storage: flags.storage ?? false,
     attached: readAttachedNodes(flags).map(toAttachedMessage),
     ...(file === undefined
-      ? { shape: { $case: 'topology', value: { name: topology as string, nodes: nodes ?? 10 } } }
+      ? { shape: { $case: 'topology', value: { name: topology ?? '', nodes: nodes ?? 10 } } }
       : await readNetworkFileRequest(file, io)),
   });
   for (const note of response.notes) io.err(`note: ${note}\n`);
@@ -484,7 +496,7 @@ interface WatchFlags {
   readonly aggregate?: string;
 }
 
-const EVENT_KINDS = ['packet', 'accepted', 'node', 'link', 'fault'];
+const EVENT_KINDS = ['packet', 'accepted', 'node', 'link', 'member', 'fault'];
 
 /** Prints the events of a network, one per line, until the user presses Ctrl-C or the network is deleted. */
 export async function watch({ networks, network, flags, io }: HandlerContext<WatchFlags>): Promise<void> {
@@ -548,6 +560,10 @@ function formatEvent({ node: name, payload }: api.NetworkEvent): string {
       return `${node} ${enumToString(api.NodeChange, payload.value)}`;
     case 'link':
       return `${node} and ${escapeName(payload.value.peer)} ${payload.value.up ? 'linked' : 'unlinked'}`;
+    case 'member': {
+      const { name: member, state, reason } = payload.value;
+      return `${node} lists ${escapeName(member)} as ${enumToString(MemberState, state)} (${enumToString(MemberChangeReason, reason)})`;
+    }
     case 'fault':
       return `fault ${escapeName(payload.value.id)} ${payload.value.active ? 'started' : 'ended'}`;
     case 'trace':

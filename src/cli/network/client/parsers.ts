@@ -6,7 +6,7 @@ import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
-import { attachOption, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
+import { attachOption, clusterOptions, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
 import type { NetworkClientFlags, NetworkCommandHandler } from './commands.js';
 
 /** The definition of a subcommand that calls a network server. */
@@ -40,7 +40,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'create',
     group: MANAGEMENT,
     summary: 'create a network (use --network to name it)',
-    args: [['[file]', 'network file, or - for standard input; omit when using --topology']],
+    args: [['[file]', 'network file, or - for standard input; omit when using --topology or --join']],
     options: [
       new Option(
         '--topology <topology>',
@@ -65,10 +65,12 @@ const COMMANDS: readonly CommandDefinition[] = [
         '--cluster <name>',
         'name of the cluster that all nodes belong to (default: from the network file, or none)',
       ),
+      ...clusterOptions(),
     ],
     examples: [
       'create examples/networks/broadcast.yaml --seed 7',
       'create --topology regular:8 --nodes 100000 --network large',
+      'create --nodes 20 --join n1 --encrypted',
     ],
     loadHandler: async () => (await loadCommands()).create,
   },
@@ -129,7 +131,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     summary: 'stream node and link events until interrupted',
     options: [
       new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2'),
-      new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link or fault'),
+      new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link, member or fault'),
       new Option('--from-beginning', 'start from the oldest retained event'),
       new Option('--aggregate <duration>', 'print totals per interval instead of individual events, for example 1s'),
     ],

@@ -2,7 +2,6 @@
 // JSON, JUnit XML and HTML. The text, JSON and HTML reports include provenance, such as the command line, so that the
 // runs can be reproduced.
 
-import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
 import { listEvidence, type Violation } from '../../../testbed/checker/result.js';
@@ -33,8 +32,8 @@ import {
   formatMetric,
   hasOnlyOtherMetrics,
   measurementNotes,
-  membershipTable,
   medianOf,
+  membershipTable,
   metricDistribution,
   outcomeOf,
   type PassRate,
@@ -47,6 +46,7 @@ import {
   worstMachineLoad,
 } from '../../../testbed/report/results.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
+import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';

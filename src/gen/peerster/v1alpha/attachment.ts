@@ -80,11 +80,20 @@ export interface AttachRequest {
    * empty, the node belongs to no cluster during the run.
    */
   cluster: string;
+  /** Optional. If true, the node runs membership over the links of the run. Requires `cluster`. */
+  membership: boolean;
+  /** Optional. The node's tags during the run. Requires `membership`. */
+  tags: { [key: string]: string };
 }
 
 export interface AttachRequest_SettingsEntry {
   key: string;
   value: number;
+}
+
+export interface AttachRequest_TagsEntry {
+  key: string;
+  value: string;
 }
 
 /** Response message for AttachmentService.Attach. */
@@ -228,6 +237,8 @@ function createBaseAttachRequest(): AttachRequest {
     storage: false,
     seed: 0n,
     cluster: "",
+    membership: false,
+    tags: {},
   };
 }
 
@@ -260,6 +271,12 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     if (message.cluster !== "") {
       writer.uint32(66).string(message.cluster);
     }
+    if (message.membership !== false) {
+      writer.uint32(72).bool(message.membership);
+    }
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      AttachRequest_TagsEntry.encode({ key: key as any, value }, writer.uint32(82).fork()).join();
+    });
     return writer;
   },
 
@@ -343,6 +360,25 @@ export const AttachRequest: MessageFns<AttachRequest> = {
             message.cluster = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.membership = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            const entry10 = AttachRequest_TagsEntry.decode(reader, reader.uint32());
+            if (entry10.value !== undefined) {
+              message.tags[entry10.key] = entry10.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -386,6 +422,21 @@ export const AttachRequest: MessageFns<AttachRequest> = {
       storage: isSet(object.storage) ? globalThis.Boolean(object.storage) : false,
       seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      membership: isSet(object.membership) ? globalThis.Boolean(object.membership) : false,
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
     };
   },
 
@@ -421,6 +472,18 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.membership !== false) {
+      obj.membership = message.membership;
+    }
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
     return obj;
   },
 
@@ -447,6 +510,16 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     message.storage = object.storage ?? false;
     message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
     message.cluster = object.cluster ?? "";
+    message.membership = object.membership ?? false;
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
     return message;
   },
 };
@@ -532,6 +605,91 @@ export const AttachRequest_SettingsEntry: MessageFns<AttachRequest_SettingsEntry
     const message = createBaseAttachRequest_SettingsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? 0;
+    return message;
+  },
+};
+
+function createBaseAttachRequest_TagsEntry(): AttachRequest_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const AttachRequest_TagsEntry: MessageFns<AttachRequest_TagsEntry> = {
+  encode(message: AttachRequest_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AttachRequest_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAttachRequest_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AttachRequest_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: AttachRequest_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<AttachRequest_TagsEntry>): AttachRequest_TagsEntry {
+    return AttachRequest_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AttachRequest_TagsEntry>): AttachRequest_TagsEntry {
+    const message = createBaseAttachRequest_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };

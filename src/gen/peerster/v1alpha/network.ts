@@ -13,6 +13,12 @@ import {
   EventKind,
   eventKindFromJSON,
   eventKindToJSON,
+  MemberChangeReason,
+  memberChangeReasonFromJSON,
+  memberChangeReasonToJSON,
+  MemberState,
+  memberStateFromJSON,
+  memberStateToJSON,
   Setting,
   Subscribed,
   TraceEvent,
@@ -315,12 +321,14 @@ export enum NetworkEventKind {
   NETWORK_EVENT_KIND_ACCEPTED = 2,
   /** NETWORK_EVENT_KIND_NODE - A node was added, crashed, restarted, paused, resumed or removed. */
   NETWORK_EVENT_KIND_NODE = 3,
-  /** NETWORK_EVENT_KIND_LINK - A link was added or removed. */
+  /** NETWORK_EVENT_KIND_LINK - A link was added or removed. In a self-organizing cluster, two nodes are linked while each has the other as a peer. */
   NETWORK_EVENT_KIND_LINK = 4,
   /** NETWORK_EVENT_KIND_FAULT - A fault was injected or healed. */
   NETWORK_EVENT_KIND_FAULT = 5,
   /** NETWORK_EVENT_KIND_TRACE - A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`. */
   NETWORK_EVENT_KIND_TRACE = 6,
+  /** NETWORK_EVENT_KIND_MEMBER - A member changed in a node's member list. */
+  NETWORK_EVENT_KIND_MEMBER = 7,
   UNRECOGNIZED = -1,
 }
 
@@ -347,6 +355,9 @@ export function networkEventKindFromJSON(object: any): NetworkEventKind {
     case 6:
     case "NETWORK_EVENT_KIND_TRACE":
       return NetworkEventKind.NETWORK_EVENT_KIND_TRACE;
+    case 7:
+    case "NETWORK_EVENT_KIND_MEMBER":
+      return NetworkEventKind.NETWORK_EVENT_KIND_MEMBER;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -370,6 +381,8 @@ export function networkEventKindToJSON(object: NetworkEventKind): string {
       return "NETWORK_EVENT_KIND_FAULT";
     case NetworkEventKind.NETWORK_EVENT_KIND_TRACE:
       return "NETWORK_EVENT_KIND_TRACE";
+    case NetworkEventKind.NETWORK_EVENT_KIND_MEMBER:
+      return "NETWORK_EVENT_KIND_MEMBER";
     case NetworkEventKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -719,6 +732,12 @@ export interface Network {
   strategy: string;
   /** The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course. */
   cluster: string;
+  /** The names of the seeds, if the network is a self-organizing cluster. */
+  join: string[];
+  /** True if the nodes keep member lists and detect failures. */
+  membership: boolean;
+  /** True if the nodes encrypt their datagrams with a cluster key. */
+  encrypted: boolean;
 }
 
 /** A node in a network. */
@@ -1082,7 +1101,7 @@ export interface NewNode_SettingsEntry {
 export interface Topology {
   /**
    * Required. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-   * `peerster network up --help` to list all topologies.
+   * `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
    */
   name: string;
   /** Required. The number of nodes to create. */
@@ -1138,8 +1157,9 @@ export interface CreateNetworkRequest {
     | //
     /**
      * The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
-     * `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links` and
-     * `program` fields must be unset. The file's timeline and workload start after its warm-up period.
+     * `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links`,
+     * `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
+     * start after its warm-up period.
      */
     { $case: "networkFile"; value: string }
     | undefined;
@@ -1217,6 +1237,22 @@ export interface CreateNetworkRequest {
    * are compatible with the EPFL course.
    */
   cluster: string;
+  /**
+   * Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
+   * and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
+   * remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
+   * field implies `membership`.
+   */
+  join: string[];
+  /**
+   * Optional. If true, the nodes keep member lists and detect failures. Without `join`, their neighbors remain those of
+   * the topology. The default `cluster` is then `default`.
+   */
+  membership: boolean;
+  /** Optional. The initial tags of every node. Requires `join` or `membership`. */
+  tags: { [key: string]: string };
+  /** Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`. */
+  encrypted: boolean;
 }
 
 export interface CreateNetworkRequest_SettingsEntry {
@@ -1227,6 +1263,11 @@ export interface CreateNetworkRequest_SettingsEntry {
 export interface CreateNetworkRequest_FilesEntry {
   key: string;
   value: Uint8Array;
+}
+
+export interface CreateNetworkRequest_TagsEntry {
+  key: string;
+  value: string;
 }
 
 /** The connection details of a running node that the `attached` engine can use. */
@@ -1638,7 +1679,10 @@ export interface AdvanceResponse {
   time: Duration | undefined;
 }
 
-/** A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors. */
+/**
+ * A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors. With
+ * membership, every node that is up must also list as alive exactly the members that it can reach.
+ */
 export interface ConvergedCondition {
 }
 
@@ -1839,7 +1883,20 @@ export interface NetworkEvent {
     | //
     /** The node emitted a protocol event. */
     { $case: "trace"; value: TraceEvent }
+    | //
+    /** A member changed in the node's member list. */
+    { $case: "member"; value: MemberEvent }
     | undefined;
+}
+
+/** The details of a change to a member, as seen by one node. */
+export interface MemberEvent {
+  /** The name of the member. */
+  name: string;
+  /** The state of the member after the change. */
+  state: MemberState;
+  /** The reason for the change. */
+  reason: MemberChangeReason;
 }
 
 /** The details of a datagram that a node sent. */
@@ -2339,6 +2396,27 @@ export interface NetworkReport {
   rumorsPerDelivery: number;
   /** The number of datagrams that the busiest node sent. */
   maxPacketsPerNode: bigint;
+  /** The accuracy of the member lists. Unset if the network has no membership. */
+  membership: MembershipReport | undefined;
+}
+
+/**
+ * The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
+ * a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+ */
+export interface MembershipReport {
+  /** The duration of the longest outage, whether or not it was detected. Unset if there was no outage. */
+  detectionTime:
+    | Duration
+    | undefined;
+  /** The number of outages that ended because the node reported the member as failed or left. */
+  detectionCount: bigint;
+  /** The number of outages that have not been detected yet. */
+  undetectedCount: bigint;
+  /** The number of times that a node reported a running, reachable member as failed. */
+  falseFailureCount: bigint;
+  /** The number of pairs of a node and a reachable member that the node does not list as alive. */
+  missingCount: bigint;
 }
 
 /** A percentile of the delivery latency. */
@@ -2408,6 +2486,9 @@ function createBaseNetwork(): Network {
     failure: "",
     strategy: "",
     cluster: "",
+    join: [],
+    membership: false,
+    encrypted: false,
   };
 }
 
@@ -2460,6 +2541,15 @@ export const Network: MessageFns<Network> = {
     }
     if (message.cluster !== "") {
       writer.uint32(114).string(message.cluster);
+    }
+    for (const v of message.join) {
+      writer.uint32(122).string(v!);
+    }
+    if (message.membership !== false) {
+      writer.uint32(128).bool(message.membership);
+    }
+    if (message.encrypted !== false) {
+      writer.uint32(136).bool(message.encrypted);
     }
     return writer;
   },
@@ -2589,6 +2679,30 @@ export const Network: MessageFns<Network> = {
             message.cluster = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.join.push(reader.string());
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.membership = reader.bool();
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2641,6 +2755,11 @@ export const Network: MessageFns<Network> = {
       failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
       strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      join: globalThis.Array.isArray(object?.join)
+        ? object.join.map((e: any) => globalThis.String(e))
+        : [],
+      membership: isSet(object.membership) ? globalThis.Boolean(object.membership) : false,
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
     };
   },
 
@@ -2688,6 +2807,15 @@ export const Network: MessageFns<Network> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.join?.length) {
+      obj.join = message.join;
+    }
+    if (message.membership !== false) {
+      obj.membership = message.membership;
+    }
+    if (message.encrypted !== false) {
+      obj.encrypted = message.encrypted;
+    }
     return obj;
   },
 
@@ -2712,6 +2840,9 @@ export const Network: MessageFns<Network> = {
     message.failure = object.failure ?? "";
     message.strategy = object.strategy ?? "";
     message.cluster = object.cluster ?? "";
+    message.join = object.join?.map((e) => e) || [];
+    message.membership = object.membership ?? false;
+    message.encrypted = object.encrypted ?? false;
     return message;
   },
 };
@@ -5279,6 +5410,10 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     openExisting: false,
     temporary: false,
     cluster: "",
+    join: [],
+    membership: false,
+    tags: {},
+    encrypted: false,
   };
 }
 
@@ -5351,6 +5486,18 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     }
     if (message.cluster !== "") {
       writer.uint32(170).string(message.cluster);
+    }
+    for (const v of message.join) {
+      writer.uint32(178).string(v!);
+    }
+    if (message.membership !== false) {
+      writer.uint32(184).bool(message.membership);
+    }
+    globalThis.Object.entries(message.tags).forEach(([key, value]: [string, string]) => {
+      CreateNetworkRequest_TagsEntry.encode({ key: key as any, value }, writer.uint32(194).fork()).join();
+    });
+    if (message.encrypted !== false) {
+      writer.uint32(200).bool(message.encrypted);
     }
     return writer;
   },
@@ -5542,6 +5689,41 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
             message.cluster = reader.string();
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.join.push(reader.string());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.membership = reader.bool();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            const entry24 = CreateNetworkRequest_TagsEntry.decode(reader, reader.uint32());
+            if (entry24.value !== undefined) {
+              message.tags[entry24.key] = entry24.value;
+            }
+            continue;
+          }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.encrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5620,6 +5802,25 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         : false,
       temporary: isSet(object.temporary) ? globalThis.Boolean(object.temporary) : false,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
+      join: globalThis.Array.isArray(object?.join)
+        ? object.join.map((e: any) => globalThis.String(e))
+        : [],
+      membership: isSet(object.membership) ? globalThis.Boolean(object.membership) : false,
+      tags: isObject(object.tags)
+        ? (globalThis.Object.entries(object.tags) as [string, any][]).reduce(
+          (acc: { [key: string]: string }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: globalThis.String(value),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : {},
+      encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
     };
   },
 
@@ -5697,6 +5898,24 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
+    if (message.join?.length) {
+      obj.join = message.join;
+    }
+    if (message.membership !== false) {
+      obj.membership = message.membership;
+    }
+    if (message.tags) {
+      const entries = globalThis.Object.entries(message.tags) as [string, string][];
+      if (entries.length > 0) {
+        obj.tags = {};
+        entries.forEach(([k, v]) => {
+          obj.tags[k] = v;
+        });
+      }
+    }
+    if (message.encrypted !== false) {
+      obj.encrypted = message.encrypted;
+    }
     return obj;
   },
 
@@ -5768,6 +5987,18 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     message.openExisting = object.openExisting ?? false;
     message.temporary = object.temporary ?? false;
     message.cluster = object.cluster ?? "";
+    message.join = object.join?.map((e) => e) || [];
+    message.membership = object.membership ?? false;
+    message.tags = (globalThis.Object.entries(object.tags ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.encrypted = object.encrypted ?? false;
     return message;
   },
 };
@@ -5938,6 +6169,91 @@ export const CreateNetworkRequest_FilesEntry: MessageFns<CreateNetworkRequest_Fi
     const message = createBaseCreateNetworkRequest_FilesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? new Uint8Array(0);
+    return message;
+  },
+};
+
+function createBaseCreateNetworkRequest_TagsEntry(): CreateNetworkRequest_TagsEntry {
+  return { key: "", value: "" };
+}
+
+export const CreateNetworkRequest_TagsEntry: MessageFns<CreateNetworkRequest_TagsEntry> = {
+  encode(message: CreateNetworkRequest_TagsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateNetworkRequest_TagsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateNetworkRequest_TagsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CreateNetworkRequest_TagsEntry {
+    return {
+      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      value: isSet(object.value) ? globalThis.String(object.value) : "",
+    };
+  },
+
+  toJSON(message: CreateNetworkRequest_TagsEntry): unknown {
+    const obj: any = {};
+    if (message.key !== "") {
+      obj.key = message.key;
+    }
+    if (message.value !== "") {
+      obj.value = message.value;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CreateNetworkRequest_TagsEntry>): CreateNetworkRequest_TagsEntry {
+    return CreateNetworkRequest_TagsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CreateNetworkRequest_TagsEntry>): CreateNetworkRequest_TagsEntry {
+    const message = createBaseCreateNetworkRequest_TagsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
@@ -11105,6 +11421,9 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
       case "trace":
         TraceEvent.encode(message.payload.value, writer.uint32(74).fork()).join();
         break;
+      case "member":
+        MemberEvent.encode(message.payload.value, writer.uint32(82).fork()).join();
+        break;
     }
     return writer;
   },
@@ -11194,6 +11513,14 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
             message.payload = { $case: "trace", value: TraceEvent.decode(reader, reader.uint32()) };
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.payload = { $case: "member", value: MemberEvent.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11223,6 +11550,8 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
         ? { $case: "fault", value: FaultEvent.fromJSON(object.fault) }
         : isSet(object.trace)
         ? { $case: "trace", value: TraceEvent.fromJSON(object.trace) }
+        : isSet(object.member)
+        ? { $case: "member", value: MemberEvent.fromJSON(object.member) }
         : undefined,
     };
   },
@@ -11250,6 +11579,8 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
       obj.fault = FaultEvent.toJSON(message.payload.value);
     } else if (message.payload?.$case === "trace") {
       obj.trace = TraceEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "member") {
+      obj.member = MemberEvent.toJSON(message.payload.value);
     }
     return obj;
   },
@@ -11299,7 +11630,114 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
         }
         break;
       }
+      case "member": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "member", value: MemberEvent.fromPartial(object.payload.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseMemberEvent(): MemberEvent {
+  return { name: "", state: 0, reason: 0 };
+}
+
+export const MemberEvent: MessageFns<MemberEvent> = {
+  encode(message: MemberEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.reason !== 0) {
+      writer.uint32(24).int32(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemberEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemberEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.reason = reader.int32() as any;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MemberEvent {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      state: isSet(object.state) ? memberStateFromJSON(object.state) : 0,
+      reason: isSet(object.reason) ? memberChangeReasonFromJSON(object.reason) : 0,
+    };
+  },
+
+  toJSON(message: MemberEvent): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.state !== 0) {
+      obj.state = memberStateToJSON(message.state);
+    }
+    if (message.reason !== 0) {
+      obj.reason = memberChangeReasonToJSON(message.reason);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MemberEvent>): MemberEvent {
+    return MemberEvent.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MemberEvent>): MemberEvent {
+    const message = createBaseMemberEvent();
+    message.name = object.name ?? "";
+    message.state = object.state ?? 0;
+    message.reason = object.reason ?? 0;
     return message;
   },
 };
@@ -15168,6 +15606,7 @@ function createBaseNetworkReport(): NetworkReport {
     lowerBoundTime: undefined,
     rumorsPerDelivery: 0,
     maxPacketsPerNode: 0n,
+    membership: undefined,
   };
 }
 
@@ -15253,6 +15692,9 @@ export const NetworkReport: MessageFns<NetworkReport> = {
         throw new globalThis.Error("value provided for field message.maxPacketsPerNode of type uint64 too large");
       }
       writer.uint32(168).uint64(message.maxPacketsPerNode);
+    }
+    if (message.membership !== undefined) {
+      MembershipReport.encode(message.membership, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -15438,6 +15880,14 @@ export const NetworkReport: MessageFns<NetworkReport> = {
             message.maxPacketsPerNode = reader.uint64() as bigint;
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.membership = MembershipReport.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -15527,6 +15977,7 @@ export const NetworkReport: MessageFns<NetworkReport> = {
         : isSet(object.max_packets_per_node)
         ? BigInt(object.max_packets_per_node)
         : 0n,
+      membership: isSet(object.membership) ? MembershipReport.fromJSON(object.membership) : undefined,
     };
   },
 
@@ -15595,6 +16046,9 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     if (message.maxPacketsPerNode !== 0n) {
       obj.maxPacketsPerNode = message.maxPacketsPerNode.toString();
     }
+    if (message.membership !== undefined) {
+      obj.membership = MembershipReport.toJSON(message.membership);
+    }
     return obj;
   },
 
@@ -15635,6 +16089,184 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     message.rumorsPerDelivery = object.rumorsPerDelivery ?? 0;
     message.maxPacketsPerNode = (object.maxPacketsPerNode !== undefined && object.maxPacketsPerNode !== null)
       ? BigInt(object.maxPacketsPerNode)
+      : 0n;
+    message.membership = (object.membership !== undefined && object.membership !== null)
+      ? MembershipReport.fromPartial(object.membership)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseMembershipReport(): MembershipReport {
+  return { detectionTime: undefined, detectionCount: 0n, undetectedCount: 0n, falseFailureCount: 0n, missingCount: 0n };
+}
+
+export const MembershipReport: MessageFns<MembershipReport> = {
+  encode(message: MembershipReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.detectionTime !== undefined) {
+      Duration.encode(message.detectionTime, writer.uint32(10).fork()).join();
+    }
+    if (message.detectionCount !== 0n) {
+      if (BigInt.asUintN(64, message.detectionCount) !== message.detectionCount) {
+        throw new globalThis.Error("value provided for field message.detectionCount of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.detectionCount);
+    }
+    if (message.undetectedCount !== 0n) {
+      if (BigInt.asUintN(64, message.undetectedCount) !== message.undetectedCount) {
+        throw new globalThis.Error("value provided for field message.undetectedCount of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.undetectedCount);
+    }
+    if (message.falseFailureCount !== 0n) {
+      if (BigInt.asUintN(64, message.falseFailureCount) !== message.falseFailureCount) {
+        throw new globalThis.Error("value provided for field message.falseFailureCount of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.falseFailureCount);
+    }
+    if (message.missingCount !== 0n) {
+      if (BigInt.asUintN(64, message.missingCount) !== message.missingCount) {
+        throw new globalThis.Error("value provided for field message.missingCount of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.missingCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MembershipReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMembershipReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.detectionTime = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.detectionCount = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.undetectedCount = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.falseFailureCount = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.missingCount = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MembershipReport {
+    return {
+      detectionTime: isSet(object.detectionTime)
+        ? Duration.fromJSON(object.detectionTime)
+        : isSet(object.detection_time)
+        ? Duration.fromJSON(object.detection_time)
+        : undefined,
+      detectionCount: isSet(object.detectionCount)
+        ? BigInt(object.detectionCount)
+        : isSet(object.detection_count)
+        ? BigInt(object.detection_count)
+        : 0n,
+      undetectedCount: isSet(object.undetectedCount)
+        ? BigInt(object.undetectedCount)
+        : isSet(object.undetected_count)
+        ? BigInt(object.undetected_count)
+        : 0n,
+      falseFailureCount: isSet(object.falseFailureCount)
+        ? BigInt(object.falseFailureCount)
+        : isSet(object.false_failure_count)
+        ? BigInt(object.false_failure_count)
+        : 0n,
+      missingCount: isSet(object.missingCount)
+        ? BigInt(object.missingCount)
+        : isSet(object.missing_count)
+        ? BigInt(object.missing_count)
+        : 0n,
+    };
+  },
+
+  toJSON(message: MembershipReport): unknown {
+    const obj: any = {};
+    if (message.detectionTime !== undefined) {
+      obj.detectionTime = Duration.toJSON(message.detectionTime);
+    }
+    if (message.detectionCount !== 0n) {
+      obj.detectionCount = message.detectionCount.toString();
+    }
+    if (message.undetectedCount !== 0n) {
+      obj.undetectedCount = message.undetectedCount.toString();
+    }
+    if (message.falseFailureCount !== 0n) {
+      obj.falseFailureCount = message.falseFailureCount.toString();
+    }
+    if (message.missingCount !== 0n) {
+      obj.missingCount = message.missingCount.toString();
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MembershipReport>): MembershipReport {
+    return MembershipReport.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MembershipReport>): MembershipReport {
+    const message = createBaseMembershipReport();
+    message.detectionTime = (object.detectionTime !== undefined && object.detectionTime !== null)
+      ? Duration.fromPartial(object.detectionTime)
+      : undefined;
+    message.detectionCount = (object.detectionCount !== undefined && object.detectionCount !== null)
+      ? BigInt(object.detectionCount)
+      : 0n;
+    message.undetectedCount = (object.undetectedCount !== undefined && object.undetectedCount !== null)
+      ? BigInt(object.undetectedCount)
+      : 0n;
+    message.falseFailureCount = (object.falseFailureCount !== undefined && object.falseFailureCount !== null)
+      ? BigInt(object.falseFailureCount)
+      : 0n;
+    message.missingCount = (object.missingCount !== undefined && object.missingCount !== null)
+      ? BigInt(object.missingCount)
       : 0n;
     return message;
   },

@@ -126,12 +126,14 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
   }
 
   /** Creates the attachment without contacting the node. Throws INVALID_CREDENTIALS if the credentials are unusable. */
-  private createAttachment({ node, settings, strategy }: NodeInit, entry: AttachedNode): NodeAttachment {
+  private createAttachment({ node, settings, strategy, membership }: NodeInit, entry: AttachedNode): NodeAttachment {
     const { seed, storage, cluster = '' } = this.options;
     const requested = {
       settings: { ...settings },
       strategy: strategy.name,
       cluster,
+      membership: membership !== undefined,
+      tags: { ...membership?.tags },
       storage: storage !== undefined,
       seed: BigInt(seed),
     };

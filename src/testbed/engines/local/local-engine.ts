@@ -40,7 +40,7 @@ export class LocalEngine extends SocketEngine {
   }
 
   protected async startNode(init: NodeInit): Promise<NodeInstance> {
-    const { name, cluster, peers, strategy, settings, seed, data } = init;
+    const { name, cluster, membership, clusterKey, peers, strategy, settings, seed, data } = init;
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
     const signing = { key: this.directories.keyOf(init) };
@@ -48,7 +48,11 @@ export class LocalEngine extends SocketEngine {
       openUdpNode({
         name,
         cluster,
-        membership: false,
+        membership: membership !== undefined,
+        // A seed is recognized by finding itself in the list.
+        join: this.membership?.seeds,
+        tags: membership?.tags,
+        clusterKey,
         peers,
         settings,
         seed,
@@ -98,6 +102,12 @@ class LocalInstance implements NodeInstance {
     this.position = control.query((node) => node.log.oldest);
     control.onChange(() => this.reportAccepted());
     control.closing.addEventListener('abort', init.onEnd, { once: true });
+    if (init.membership === undefined) return;
+    for (const member of control.query((node) => node.membership?.list() ?? [])) init.onMember(member, member.reason);
+    control.onEvent(
+      new Set(['member']),
+      (event) => event.kind === 'member' && init.onMember(event.member, event.reason),
+    );
   }
 
   /** Starts serving the node's API. If the UIPort is in use, closes the node and throws INVALID_ADDRESS. */
@@ -170,6 +180,10 @@ class LocalInstance implements NodeInstance {
     this.control.detachSocket();
     this.crashed.abort(new PeersterError('CLOSED', `${this.init.name} has crashed`));
     await this.server?.close();
+  }
+
+  leave(): Promise<void> {
+    return this.control.leave();
   }
 
   async recover(): Promise<void> {

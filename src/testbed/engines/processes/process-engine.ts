@@ -111,11 +111,12 @@ export class ProcessEngine extends SocketEngine {
  * @param tokenFile Path of the bearer token file, if the node authenticates API clients.
  */
 export function buildNodeFlags(
-  { name, cluster, peers, seed, strategy, data, settings: requested }: NodeInit,
+  init: NodeInit,
   keyFile: string | undefined,
   tokenFile: string | undefined,
   gossipAddress = '127.0.0.1:0',
 ): readonly string[] {
+  const { name, cluster, clusterKey, peers, seed, strategy, data, settings: requested } = init;
   return [
     `-name=${name}`,
     '-UIPort=0',
@@ -125,16 +126,31 @@ export function buildNodeFlags(
     `-set=${formatChangedSettings(requested)}`,
     '-ready',
     `-strategy=${strategy.name}`,
-    ...(cluster === undefined ? [] : [`-cluster=${cluster}`, '-membership=false']),
+    ...(cluster === undefined ? [] : [`-cluster=${cluster}`, ...buildMembershipFlags(init)]),
+    ...(clusterKey === undefined ? [] : [`-cluster-key=${clusterKey}`]),
     ...(keyFile === undefined ? [] : [`-sign-key=${keyFile}`]),
     ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),
   ];
 }
 
+/** Returns the flags for membership. In a self-organizing cluster, nodes know each other by their proxy addresses. */
+function buildMembershipFlags({ name, membership, addressOf }: NodeInit): readonly string[] {
+  if (membership === undefined) return ['-membership=false'];
+  const tags = Object.entries(membership.tags).map(([key, value]) => `-tag=${key}=${value}`);
+  const seeds = [...membership.seeds, ...(membership.isSeed ? [name] : [])];
+  if (seeds.length === 0) return ['-membership', ...tags];
+  return [`-join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `-advertise=${addressOf(name)}`, ...tags];
+}
+
+/** Maximum time for a node to leave its cluster and exit, in milliseconds. */
+const LEAVE_TIMEOUT_MS = 3_000;
+
 /** The JSON object that `peerster node -ready` prints when it has started. */
 interface ReadyMessage {
   readonly gossipAddress: string;
+  /** Address of the gossip socket. Present if the node advertises another address. */
+  readonly boundAddress?: string;
   readonly uiAddress: string;
 }
 
@@ -147,11 +163,11 @@ class ProcessInstance extends RemoteInstance {
 
   constructor(
     private readonly process: ProcessHandle,
-    { gossipAddress, uiAddress }: ReadyMessage,
+    { gossipAddress, boundAddress = gossipAddress, uiAddress }: ReadyMessage,
     credentials: RouteCredentials | undefined,
     init: NodeInit,
   ) {
-    super(gossipAddress, uiAddress, connect(uiAddress, credentials), init);
+    super(boundAddress, uiAddress, connect(uiAddress, credentials), init);
     void process.exited.then((exit) => {
       if (exit.isExpected !== true) this.failure = nodeExitedError(init.name, exit).message;
       this.disconnect();
@@ -169,6 +185,11 @@ class ProcessInstance extends RemoteInstance {
 
   crash(): Promise<void> {
     return this.process.kill();
+  }
+
+  async leave(): Promise<void> {
+    await this.process.signal('SIGTERM');
+    await this.process.exitWithin(LEAVE_TIMEOUT_MS);
   }
 
   end(): Promise<void> {

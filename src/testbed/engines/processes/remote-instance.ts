@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
+import { enumToString } from '../../../api/messages/enums.js';
 import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
 import { createContent } from '../../../core/protocol/content.js';
 import { originOf } from '../../../core/protocol/epoch.js';
@@ -19,12 +20,15 @@ import {
   type NodeEvent,
   type RouteRepairStep,
 } from '../../../core/protocol/events.js';
-import type { JoinRefusalReason, MemberChangeReason } from '../../../core/protocol/member.js';
+import type { JoinRefusalReason, Member, MemberChangeReason } from '../../../core/protocol/member.js';
 import { privateMessage, type Rumor, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import {
   type EventKind as ApiKind,
+  type Member as ApiMember,
+  MemberChangeReason as ApiReason,
+  MemberState as ApiState,
   GapReason,
   MessageKind,
   type NodeMessage,
@@ -61,6 +65,7 @@ export abstract class RemoteInstance implements NodeInstance {
     // Disable the listener limit, because every pending call adds a listener to this signal.
     setMaxListeners(0, signal);
     this.vectorMirror = new VectorMirror(connection, signal, init, clockOffset);
+    if (init.membership !== undefined) void this.watchMembers(signal);
   }
 
   abstract pause(): Promise<void>;
@@ -151,6 +156,24 @@ export abstract class RemoteInstance implements NodeInstance {
       }
     } catch {
       // The watch was canceled or the process has exited.
+    }
+  }
+
+  /** Reports the node's members and their changes until the instance ends. */
+  private async watchMembers(signal: AbortSignal): Promise<void> {
+    const { onMember } = this.init;
+    while (!signal.aborted) {
+      try {
+        for await (const { event } of this.connection.node.watchMembers({}, { signal })) {
+          if (event?.$case === 'snapshot')
+            for (const member of event.value.members.map(fromApiMember)) onMember(member, member.reason);
+          else if (event?.value.member !== undefined)
+            onMember(fromApiMember(event.value.member), toReason(event.value.reason));
+        }
+      } catch {
+        // The node is not responding yet, or has exited.
+      }
+      await sleep(RETRY_DELAY_MS, undefined, { ref: false });
     }
   }
 
@@ -272,6 +295,16 @@ function fromApiEvent(event: TraceEvent): NodeEvent | undefined {
   const kind = BY_API_KIND.get(event.kind);
   if (kind === undefined) return undefined;
   return EVENT_CONVERTERS[kind](event, event.peer === '' ? NO_PEER : parseAddress(event.peer, 'peer'));
+}
+
+function toReason(reason: ApiReason): MemberChangeReason {
+  return enumToString(ApiReason, reason) as MemberChangeReason;
+}
+
+/** Converts an API member. `changedAt` is 0 because the node's monotonic clock is unknown. */
+function fromApiMember({ name, epoch, address, state, reason, tags, neighbors }: ApiMember): Member {
+  const own = enumToString(ApiState, state) as Member['state'];
+  return { name, epoch, address, state: own, reason: toReason(reason), tags, neighbors, changedAt: 0 };
 }
 
 /** Delay between attempts to watch a node that is not responding yet, in milliseconds. */

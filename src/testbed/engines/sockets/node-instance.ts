@@ -5,6 +5,7 @@
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
+import type { Member, MemberChangeReason } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
@@ -31,6 +32,13 @@ export interface NodeInit extends NodeConfig {
   /** Called for each gap that the node reports, in order with `onAccepted`. */
   readonly onSkipped: (origin: string, firstId: number, lastId: number) => void;
   readonly onEvent: (event: NodeEvent) => void;
+  /**
+   * With membership, called for each member that the node lists when the instance is created, and then for every change.
+   * `subscribe` is not used for this, because it would miss the changes during startup.
+   */
+  readonly onMember: (member: Member, reason: MemberChangeReason) => void;
+  /** Path of the cluster key file, if the network is encrypted. */
+  readonly clusterKey: string | undefined;
   /** The node's index in the network. */
   readonly node: number;
   readonly network: Engine;
@@ -80,6 +88,8 @@ export interface NodeInstance {
   resume(): Promise<void>;
   /** Crashes the node, closing its socket immediately. */
   crash(): Promise<void>;
+  /** Leaves the cluster gracefully, before `end`. Omitted if the node cannot leave. */
+  leave?(): Promise<void>;
   /** Restarts the node after a crash with its in-memory state intact. Omitted if a crash always loses that state. */
   readonly recover?: () => Promise<void>;
   /**

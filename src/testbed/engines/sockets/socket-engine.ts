@@ -7,20 +7,24 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import type { EventKind } from '../../../core/protocol/events.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Want } from '../../../core/protocol/packet.js';
+import { createClusterKeyFile } from '../../../node/cluster-key-file.js';
 import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
+import { checkLinksCanChange, isSelfOrganizing, type NetworkMembership } from '../../scenario/membership.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
+import { ChosenLinks } from '../chosen-links.js';
 import {
   cannotKeepStateError,
   checkNewPeer,
@@ -53,6 +57,7 @@ import {
   NodeSlot,
   waitForAll,
 } from './node-instance.js';
+import { SwitchProxy } from './proxy/switch-proxy.js';
 import { UdpProxy, type UdpProxyOptions } from './proxy/udp-proxy.js';
 import { RealTime } from './real-time.js';
 
@@ -76,6 +81,9 @@ export interface LinksContext extends UdpProxyOptions {
   readonly names: readonly string[];
 }
 
+/** Interval at which the nodes of a self-organizing cluster are asked for their peers, in milliseconds. */
+const PEER_POLL_INTERVAL_MS = 250;
+
 /**
  * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
  * Subclasses decide where the nodes run.
@@ -84,6 +92,9 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   abstract readonly kind: EngineKind;
   readonly seed: number;
   readonly time: RealTime;
+  readonly membership: NetworkMembership | undefined;
+  /** Maintains the links if the cluster is self-organizing. */
+  private readonly chosenLinks: ChosenLinks | undefined;
   /** Decodes the traffic on the links, if it has observers, and infers the state of external nodes. */
   readonly traffic: TrafficInference;
   protected readonly socketLinks: Links;
@@ -99,7 +110,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   private readonly nodeByAddress = new Map<string, number>();
   private readonly slots: NodeSlot[] = [];
   private readonly observers = new NetworkObservers(() => this.subscribeAll());
-  private subscribedKinds: ReturnType<NetworkObservers['wantedKinds']> = new Set();
+  private subscribedKinds: ReadonlySet<EventKind> = new Set();
   private readonly commands = new NodeCommandQueue();
   /** Resolves when all running nodes have confirmed the current event subscription. */
   private subscribed: Promise<unknown> = Promise.resolve();
@@ -108,10 +119,13 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   protected constructor(
     protected readonly options: EngineOptions,
-    createLinks: (context: LinksContext) => Links = (context) => new UdpProxy(context) as SocketLinks as Links,
+    createLinks: (context: LinksContext) => Links = (context) =>
+      (isSelfOrganizing(options) ? new SwitchProxy(context) : new UdpProxy(context)) as SocketLinks as Links,
   ) {
     const { names, observers: networkObservers } = this;
     this.seed = options.seed;
+    this.membership = options.membership;
+    if (isSelfOrganizing(options)) this.chosenLinks = new ChosenLinks((a, b, isUp) => this.onChosenLink(a, b, isUp));
     this.directories = new NodeDirectories(options);
     const time = new RealTime(networkObservers);
     this.time = time;
@@ -143,7 +157,11 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return closeOnFailure(this, this.options.setUp?.signal, async () => {
       for (const scenarioNode of this.options.nodes) this.addSlot(scenarioNode);
       await waitForAll(toTopology(this.options.links).edges.map(([a, b]) => this.openLink(a, b)));
-      await waitForAll(this.slots.map((_, node) => this.startInstance(node)));
+      // Start the seeds first, so that the other nodes' first attempt to join is not lost.
+      const isSeed = (node: number): boolean => this.membership?.seeds.includes(this.names[node] as string) === true;
+      const nodes = [...this.slots.keys()];
+      for (const group of [nodes.filter(isSeed), nodes.filter((node) => !isSeed(node))])
+        await waitForAll(group.map((node) => this.startInstance(node)));
     });
   }
 
@@ -167,13 +185,20 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   remove(node: number): Promise<void> {
     return this.command([node, ...this.neighbors(node)], async (slot) => {
       slot.checkState('up', 'paused', 'down');
+      const isGraceful = slot.state === 'up' && this.membership !== undefined;
       slot.state = 'removed';
+      this.chosenLinks?.update(node, []);
+      if (isGraceful) {
+        // Observers must learn of the removal before the first member reports it.
+        this.reportChange(node, 'removed');
+        await slot.instance?.leave?.();
+      }
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
       // Delete the node's data so that a later network does not restore it into a new node with the same name.
       await this.directories.removeDataOf(slot.scenarioNode.name);
-      this.reportChange(node, 'removed');
+      if (!isGraceful) this.reportChange(node, 'removed');
       // Report unlink errors only after the node has been removed. Unlinking can fail if a neighbor is hung.
       for (const each of unlinked) if (each.status === 'rejected') throw each.reason;
     });
@@ -220,13 +245,14 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       const instance = slot.instance as NodeInstance;
       await instance.resume();
       await slot.resume(instance);
-      await instance.subscribe(this.observers.wantedKinds());
+      await instance.subscribe(this.kindsToSubscribe());
       this.reportChange(node, 'resumed');
     });
   }
 
   link(a: number, b: number): Promise<void> {
     return this.command([a, b], async () => {
+      checkLinksCanChange(this);
       for (const node of [a, b]) this.slotOf(node).checkState('up', 'paused', 'down');
       if (a === b) throw selfLinkError(this.names[a] as string);
       if (this.areLinked(a, b)) throw this.linkError(a, b, 'are already linked');
@@ -239,11 +265,16 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   unlink(a: number, b: number): Promise<void> {
-    return this.command([a, b], () => this.closeLink(a, b));
+    return this.command([a, b], () => {
+      checkLinksCanChange(this);
+      return this.closeLink(a, b);
+    });
   }
 
   async changePeer(node: number, change: PeerChange, address: string): Promise<string> {
     const other = await this.findByAddress(address);
+    if (other !== undefined && this.chosenLinks !== undefined)
+      return this.command([node], () => this.changeUnlinkedPeer(node, change, other));
     if (other !== undefined)
       return this.command([node, other], () =>
         change === 'add' ? this.addLinkedPeer(node, other) : this.removeLinkedPeer(node, other),
@@ -396,6 +427,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
         ...init,
         onAccepted: hold(init.onAccepted),
         onSkipped: hold(init.onSkipped),
+        onMember: hold(init.onMember),
       });
       if (this.closing !== undefined) await instance.end();
       this.checkOpen();
@@ -406,6 +438,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       for (const report of held ?? []) report();
       held = undefined;
       await this.attach(node, instance);
+      if (this.chosenLinks !== undefined) void this.followPeers(node, instance);
     } catch (error) {
       if (slot.instance === undefined) slot.state = 'removed';
       throw error;
@@ -422,8 +455,9 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   private attach(node: number, instance: NodeInstance): Promise<void> {
     this.nodeByAddress.set(instance.gossipAddress, node);
+    if (this.chosenLinks !== undefined) this.nodeByAddress.set(this.addressOf(node, node), node);
     this.socketLinks.attach(node, parseAddress(instance.gossipAddress, 'peer'));
-    return instance.subscribe(this.observers.wantedKinds());
+    return instance.subscribe(this.kindsToSubscribe());
   }
 
   private createInit(node: number, slot: NodeSlot): NodeInit {
@@ -438,6 +472,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       time,
       previousAddress: slot.instance?.gossipAddress,
       data: this.directories.dataOf(slot.scenarioNode.name),
+      clusterKey: this.options.encrypted === true ? this.directories.clusterKey : undefined,
       peers: [...slot.neighbors].map((other) => this.addressOf(other, node)),
       links: socketLinks,
       addressOf: (name) => {
@@ -448,6 +483,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
         observers.onAccepted(at, node, origin, id, (via && socketLinks.nodeOf(via)) ?? -1),
       onSkipped: (origin, firstId, lastId) => observers.onSkipped(time.now, node, origin, firstId, lastId),
       onEvent: (event) => observers.onEvent(time.now, node, event),
+      onMember: (member, reason) => observers.onEvent(time.now, node, { kind: 'member', member, reason }),
       traffic,
       mayHaveRouteRumors: () => this.mayHaveRouteRumors,
       onEnd: () => this.onEnd(node, slot, instance),
@@ -464,7 +500,37 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   }
 
   private reportChange(node: number, change: NodeStateChange): void {
+    if (change === 'crashed') this.chosenLinks?.update(node, []);
     this.observers.onNodeChange(this.time.now, node, change);
+  }
+
+  /** Polls an instance for its peers until it is replaced or removed. No event reports a change of neighbors. */
+  private async followPeers(node: number, instance: NodeInstance): Promise<void> {
+    const slot = this.slotOf(node);
+    const isCurrent = (): boolean => this.closing === undefined && slot.instance === instance;
+    const isUp = (): boolean => isCurrent() && slot.state === 'up';
+    while (isCurrent() && slot.state !== 'removed') {
+      // A node that does not respond keeps its last known peers.
+      const addresses = isUp() ? await instance.listPeers?.().catch(() => undefined) : undefined;
+      const peers = addresses?.flatMap((address) => this.nodeOf(parseAddress(address, 'peer')) ?? []);
+      if (peers !== undefined && isUp()) this.chosenLinks?.update(node, peers);
+      await sleep(PEER_POLL_INTERVAL_MS, undefined, { ref: false });
+    }
+  }
+
+  private onChosenLink(a: number, b: number, isUp: boolean): void {
+    this.slotOf(a).neighbors[isUp ? 'add' : 'delete'](b);
+    this.slotOf(b).neighbors[isUp ? 'add' : 'delete'](a);
+    this.observers.onLinkChange(this.time.now, a, b, isUp);
+  }
+
+  /** Adds or removes a fixed peer in a self-organizing cluster, whose links follow the nodes' peers. */
+  private async changeUnlinkedPeer(node: number, change: PeerChange, other: number): Promise<string> {
+    const instance = this.slotOf(node).requireUp();
+    if (change === 'add') checkNewPeer(this, node, other);
+    const address = this.addressOf(other, node);
+    await (change === 'add' ? instance.addPeer(address) : instance.removePeer(address));
+    return address;
   }
 
   /** Opens a link without adding the nodes to each other's peers. */
@@ -481,6 +547,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
    *   available.
    */
   protected linkForStrategy(node: number, other: number): SocketAddress | undefined {
+    // With membership, an attempt to reach a node must not create a link that the topology does not have.
+    if (this.membership !== undefined) return this.socketLinks.addressOf(other, node);
     if (this.state(other) === 'removed') return undefined;
     if (!this.areLinked(node, other)) {
       try {
@@ -600,9 +668,14 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return formatAddress(this.socketLinks.addressOf(node, seenBy) as SocketAddress);
   }
 
+  /** Returns the event kinds that the observers want, except those that `NodeInit.onMember` reports. */
+  private kindsToSubscribe(): ReadonlySet<EventKind> {
+    return new Set([...this.observers.wantedKinds()].filter((kind) => kind !== 'member'));
+  }
+
   /** Updates the event subscriptions of all running nodes to match the observers. */
   private subscribeAll(): void {
-    const kinds = this.observers.wantedKinds();
+    const kinds = this.kindsToSubscribe();
     // Keep the existing streams if possible, because resubscribing can miss events.
     if (kinds.size === this.subscribedKinds.size && [...kinds].every((kind) => this.subscribedKinds.has(kind))) return;
     this.subscribedKinds = kinds;
@@ -656,6 +729,13 @@ class NodeDirectories {
   /** A temporary directory that is created on first use and removed when the network closes. */
   get temporary(): string {
     return (this.root ??= makeTemporaryDirectory('nodes'));
+  }
+
+  /** Path of a file with a random cluster key, which is created on first use. */
+  get clusterKey(): string {
+    const file = join(this.temporary, '.cluster.key');
+    createClusterKeyFile(file);
+    return file;
   }
 
   /** Returns a node's data directory, or undefined if the network does not persist logs. */

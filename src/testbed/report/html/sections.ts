@@ -23,6 +23,7 @@ import {
   getMetric,
   hasOnlyOtherMetrics,
   measurementNotes,
+  membershipTable,
   metricDistribution,
   outcomeOf,
   type Reports,
@@ -41,6 +42,7 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance): stri
     assertionsSection,
     requirementsSection,
     customMetricsSection,
+    membershipSection,
     ...(hasOnlyOtherMetrics(strategy) ? [] : [coverageSection, trafficSection]),
     loadSection,
     hopsSection,
@@ -156,6 +158,14 @@ const MAX_LISTED_VIOLATIONS = 10;
 function violationMarkup(violation: Violation): string {
   const title = `${violation.requirement}: ${violation.node} ${violation.description}`;
   return `<h3>${escapeMarkup(title)}</h3>${evidenceTable(listEvidence(violation))}`;
+}
+
+function membershipSection({ runs }: StrategyRuns): Section | undefined {
+  const [headers, ...rows] = membershipTable(runs);
+  if (headers === undefined) return undefined;
+  const caption =
+    'The detection time is the longest time for which a node listed an unreachable member as alive. A false failure is a report about a member that was running and reachable.';
+  return { heading: 'Membership', caption, content: htmlTable(headers, rows) };
 }
 
 /** Renders the custom metrics that the dissemination strategy recorded. */

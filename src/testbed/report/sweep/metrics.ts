@@ -63,7 +63,10 @@ export function customMetricColumns(combinations: readonly SweepCombination[]): 
   const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ metrics }) => Object.keys(metrics))));
   for (const { column } of SWEEP_METRICS) columns.delete(column);
   const titles: Readonly<Record<string, string>> = MEMBERSHIP_COLUMNS;
-  return [...columns].map((column) => ({ column, title: titles[column] ?? column.replace(/_(mean|variance)$/, ': $1 across nodes') }));
+  return [...columns].map((column) => ({
+    column,
+    title: titles[column] ?? column.replace(/_(mean|variance)$/, ': $1 across nodes'),
+  }));
 }
 
 /** A metric that is displayed in a sweep's charts and tables. */

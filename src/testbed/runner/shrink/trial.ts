@@ -94,7 +94,10 @@ type Classification = Pick<TrialFailure, 'category' | 'reachableMs'>;
 function classifyFailure(assertion: Assertion, run: RecordedRun, paths: ReachabilityHistory): Classification {
   if (assertion.kind === 'conforms') return { category: 'violates a requirement', reachableMs: 0 };
   if (isAboutMembership(assertion))
-    return { category: checkAssertion(assertion, run).isInconclusive ? 'not measured' : 'limit exceeded', reachableMs: 0 };
+    return {
+      category: checkAssertion(assertion, run).isInconclusive ? 'not measured' : 'limit exceeded',
+      reachableMs: 0,
+    };
   const { rumors, deliveries } = run.report();
   if (rumors === 0) return { category: NOTHING_PUBLISHED, reachableMs: 0 };
   if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };

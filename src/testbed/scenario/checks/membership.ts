@@ -5,7 +5,7 @@ import { validateTags } from '../../../core/protocol/member.js';
 import { isAboutMembership } from '../assertion.js';
 import { ENABLE_MEMBERSHIP, isSelfOrganizing, NO_FIXED_LINKS_MESSAGE } from '../membership.js';
 import { formatNames } from '../node-patterns.js';
-import { addedNodes, type Scenario } from '../scenario.js';
+import type { Scenario } from '../scenario.js';
 import { changesLinks } from '../timeline/timeline-entry.js';
 import { catchProblems, type ScenarioProblem } from './problem.js';
 
@@ -27,9 +27,12 @@ export function* membershipProblems(scenario: Scenario): Generator<ScenarioProbl
   yield* invalid;
   for (const override of invalid.length > 0 ? [] : overrides)
     yield* catchProblems(override, () => validateTags({ ...tags, ...override.tags }));
-  const names = [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
+  const names = scenario.nodes.map(({ name }) => name);
   for (const seed of seeds.filter((name) => !names.includes(name)))
-    yield { where: seeds, message: `unknown seed "${seed}"; available nodes: ${formatNames(names) || 'none'}` };
+    yield {
+      where: seeds,
+      message: `unknown seed "${seed}"; a seed must be one of the initial nodes: ${formatNames(names) || 'none'}`,
+    };
   if (isSelfOrganizing(scenario)) yield* fixedLinkProblems(scenario);
 }
 

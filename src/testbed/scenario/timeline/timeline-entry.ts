@@ -77,7 +77,10 @@ export const ACTION_KINDS = {
     description: 'Adds a node to the network.',
     describe: ({ name }) => `${name} joined`,
   }),
-  remove: defineNodeAction('Removes the given nodes permanently. With membership, a running node leaves gracefully.', 'left'),
+  remove: defineNodeAction(
+    'Removes the given nodes permanently. With membership, a running node leaves gracefully.',
+    'left',
+  ),
   link: defineLinkAction('Adds a link between two nodes.', 'became neighbors'),
   unlink: defineLinkAction('Removes the link between two nodes.', 'were unlinked'),
   publish: define({

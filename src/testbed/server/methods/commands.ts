@@ -1,7 +1,6 @@
 // NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
 // before they change anything.
 
-import { checkLinksCanChange } from '../../scenario/membership.js';
 import { apiError, type ErrorMessageBuilder } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
@@ -9,6 +8,7 @@ import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
 import { createPacer } from '../../engines/time-slicing.js';
+import { checkLinksCanChange } from '../../scenario/membership.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';

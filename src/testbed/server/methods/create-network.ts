@@ -17,6 +17,7 @@ import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scena
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
+import { findClusterKeyConflict, resolveClusterKeys } from '../../scenario/membership.js';
 import {
   ENGINE_BY_INTERFACE,
   type ExternalProgram,
@@ -272,7 +273,7 @@ function* readScenario(
     name: memory.network,
     engine,
     seed,
-    cluster: readCluster(request),
+    ...readClusterKeys(request),
     ...(yield* readGraph(request, engine, policy, memory)),
     settings,
     links: readLinkSettings(links),
@@ -335,7 +336,10 @@ function* scenarioFromFile(
     names.length > 0 ||
     nodes.length > 0 ||
     Object.keys(settings).length > 0 ||
-    links !== undefined
+    links !== undefined ||
+    request.join.length + Object.keys(request.tags).length > 0 ||
+    request.membership ||
+    request.encrypted
   )
     throw invalidRequest(
       'a network file can be combined only with name, engine, seed, strategy and cluster; omit the other options',
@@ -406,6 +410,14 @@ function readCluster({ cluster }: CreateNetworkRequest): string | undefined {
   return cluster === '' ? undefined : validateClusterName(cluster);
 }
 
+function readClusterKeys(request: CreateNetworkRequest): Pick<Scenario, 'cluster' | 'membership' | 'encrypted'> {
+  const { join, membership, tags, encrypted } = request;
+  const keys = { cluster: readCluster(request), join, membership: membership || undefined, tags, encrypted };
+  const conflict = findClusterKeyConflict(keys);
+  if (conflict !== undefined) throw invalidSetting(conflict);
+  return resolveClusterKeys(keys);
+}
+
 function readSeed(requested: bigint | undefined): number | undefined {
   if (requested === undefined) return undefined;
   if (requested <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(requested);
@@ -426,14 +438,18 @@ function* readGraph(
     if (names.length > nodes)
       throw invalidRequest(`too many names: got ${names.length} for a topology of ${nodes} nodes`);
     const all = Array.from({ length: nodes }, (_, at) => names[at] ?? `n${at + 1}`);
-    return { nodes: scenarioNodesFor(request, all, policy), topology: name, describedLinks: [], notes: [] };
+    const topology = name === '' && request.join.length > 0 ? [] : name;
+    return { nodes: scenarioNodesFor(request, all, policy), topology, describedLinks: [], notes: [] };
   }
   if (names.length > 0)
     throw invalidRequest(
       '"names" can be used only with "topology"; "links" and "nodes" already specify the node names',
     );
   const notes: string[] = [];
-  const { names: all, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
+  const { names: linked, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
+  // The seeds must exist before any other node starts.
+  const seeds = request.nodes.map(({ name }) => name).filter((name) => request.join.includes(name));
+  const all = seeds.length === 0 ? linked : [...new Set([...linked, ...seeds])];
   checkSize(engine, all.length);
   return { nodes: scenarioNodesFor(request, all, policy), topology: links, describedLinks: described, notes };
 }

@@ -163,7 +163,7 @@ export const getReport: NetworkHandler<'getReport'> = async ({ network, digest }
 };
 
 function toReportMessage(report: NetworkReport): api.NetworkReport {
-  const { perDelivery, lowerBounds } = report;
+  const { perDelivery, lowerBounds, membership } = report;
   return {
     version: VERSION,
     seed: BigInt(report.seed),
@@ -193,6 +193,13 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     lowerBoundTime: toDuration(lowerBounds.ms),
     rumorsPerDelivery: perDelivery.rumors,
     maxPacketsPerNode: BigInt(report.load.packets?.max ?? 0),
+    membership: membership && {
+      detectionTime: membership.detectionTime === undefined ? undefined : toDuration(membership.detectionTime),
+      detectionCount: BigInt(membership.detections),
+      undetectedCount: BigInt(membership.undetected),
+      falseFailureCount: BigInt(membership.falseFailures),
+      missingCount: BigInt(membership.missing),
+    },
   };
 }
 

@@ -115,7 +115,7 @@ class Network:
     @classmethod
     def start(
         cls,
-        topology: str | Sequence[tuple[str, str]] = "line",
+        topology: str | Sequence[tuple[str, str]] | None = None,
         *,
         nodes: int = 5,
         file: str | Path | None = None,
@@ -125,6 +125,10 @@ class Network:
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
         cluster: str | None = None,
+        join: str | Sequence[str] = (),
+        membership: bool = False,
+        tags: Mapping[str, str] | None = None,
+        encrypted: bool = False,
         delay: Seconds | None = None,
         loss: float = 0.0,
         max_output_lines: int = 0,
@@ -142,7 +146,8 @@ class Network:
 
         Args:
             topology: Name of a topology such as ``"ring"`` (docs/reference/cli.md), or links such as ``[("a", "b")]``.
-            nodes: Number of nodes in a named topology. The nodes are named n1, n2 and so on.
+                Defaults to ``"line"``, unless ``join`` is set.
+            nodes: Number of nodes with a named topology or ``join``. The nodes are named n1, n2 and so on.
             file: Path of a network file, which replaces ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
             files: Additional files that the network file references, relative to the network file.
             engine: Engine that runs the nodes. Defaults to emulated, unless ``file`` or ``external`` implies another.
@@ -152,6 +157,11 @@ class Network:
                 file's strategy, to mongering if there are external nodes, and to tree otherwise.
             cluster: Name of the cluster that all nodes belong to (docs/concepts/clusters.md). Defaults to the network
                 file's cluster. Without a cluster, the nodes are compatible with the EPFL course.
+            join: Seeds of a self-organizing cluster, for example ``"n1"``. The nodes choose their own neighbors, so
+                omit ``topology``. ``await_converged`` waits until every node lists all members.
+            membership: If true, the nodes keep member lists and detect failures over the links of ``topology``.
+            tags: Initial tags of every node. Requires ``join`` or ``membership``.
+            encrypted: If true, the nodes share a cluster key and encrypt all datagrams.
             delay: Latency of every link, in seconds.
             loss: Packet loss probability of every link, from 0 to 1.
             max_output_lines: Number of output lines to retain per node for ``output``.
@@ -176,7 +186,7 @@ class Network:
                 network.await_converged()
         """
         request = build_create_request(
-            topology=topology,
+            topology="line" if topology is None and not join else topology,
             nodes=nodes,
             file=file,
             files=files,
@@ -185,6 +195,10 @@ class Network:
             settings=settings,
             strategy=strategy,
             cluster=cluster,
+            join=join,
+            membership=membership,
+            tags=tags,
+            encrypted=encrypted,
             delay=delay,
             loss=loss,
             max_output_lines=max_output_lines,
@@ -235,6 +249,10 @@ class Network:
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
         cluster: str | None = None,
+        join: str | Sequence[str] = (),
+        membership: bool = False,
+        tags: Mapping[str, str] | None = None,
+        encrypted: bool = False,
         external: ExternalProgramOrDirectory | None = None,
         storage: bool = False,
         tls: Directory | None = None,
@@ -243,7 +261,8 @@ class Network:
         """Opens a named network on a running server, and creates the network if it does not exist.
 
         The options that are not listed below are the same as for ``start``. If the network exists, every option that
-        is set must match the value that it was created with. Without ``topology`` or ``file``, a new network is empty.
+        is set must match the value that it was created with. Without ``topology``, ``join`` or ``file``, a new
+        network is empty.
 
         The network exists until ``delete`` is called. If the server runs with ``--data``, networks that use real
         sockets survive a server restart. The server's ``notes`` are issued as Python warnings.
@@ -270,6 +289,10 @@ class Network:
             settings=settings,
             strategy=strategy,
             cluster=cluster,
+            join=join,
+            membership=membership,
+            tags=tags,
+            encrypted=encrypted,
             external=external,
             storage=storage,
         )

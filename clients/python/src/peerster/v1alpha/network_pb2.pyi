@@ -218,11 +218,13 @@ class _NetworkEventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrappe
     NETWORK_EVENT_KIND_NODE: _NetworkEventKind.ValueType  # 3
     """A node was added, crashed, restarted, paused, resumed or removed."""
     NETWORK_EVENT_KIND_LINK: _NetworkEventKind.ValueType  # 4
-    """A link was added or removed."""
+    """A link was added or removed. In a self-organizing cluster, two nodes are linked while each has the other as a peer."""
     NETWORK_EVENT_KIND_FAULT: _NetworkEventKind.ValueType  # 5
     """A fault was injected or healed."""
     NETWORK_EVENT_KIND_TRACE: _NetworkEventKind.ValueType  # 6
     """A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`."""
+    NETWORK_EVENT_KIND_MEMBER: _NetworkEventKind.ValueType  # 7
+    """A member changed in a node's member list."""
 
 class NetworkEventKind(_NetworkEventKind, metaclass=_NetworkEventKindEnumTypeWrapper):
     """The type of an event in a network."""
@@ -236,11 +238,13 @@ NETWORK_EVENT_KIND_ACCEPTED: NetworkEventKind.ValueType  # 2
 NETWORK_EVENT_KIND_NODE: NetworkEventKind.ValueType  # 3
 """A node was added, crashed, restarted, paused, resumed or removed."""
 NETWORK_EVENT_KIND_LINK: NetworkEventKind.ValueType  # 4
-"""A link was added or removed."""
+"""A link was added or removed. In a self-organizing cluster, two nodes are linked while each has the other as a peer."""
 NETWORK_EVENT_KIND_FAULT: NetworkEventKind.ValueType  # 5
 """A fault was injected or healed."""
 NETWORK_EVENT_KIND_TRACE: NetworkEventKind.ValueType  # 6
 """A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`."""
+NETWORK_EVENT_KIND_MEMBER: NetworkEventKind.ValueType  # 7
+"""A member changed in a node's member list."""
 global___NetworkEventKind = NetworkEventKind
 
 class _ProgramInterface:
@@ -441,6 +445,9 @@ class Network(google.protobuf.message.Message):
     FAILURE_FIELD_NUMBER: builtins.int
     STRATEGY_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
+    JOIN_FIELD_NUMBER: builtins.int
+    MEMBERSHIP_FIELD_NUMBER: builtins.int
+    ENCRYPTED_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the network, which is unique on its server."""
     engine: global___NetworkEngine.ValueType
@@ -469,6 +476,10 @@ class Network(google.protobuf.message.Message):
     """
     cluster: builtins.str
     """The name of the cluster that all nodes belong to. Empty if the nodes are compatible with the EPFL course."""
+    membership: builtins.bool
+    """True if the nodes keep member lists and detect failures."""
+    encrypted: builtins.bool
+    """True if the nodes encrypt their datagrams with a cluster key."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
         """The current network time, measured from the creation of the network."""
@@ -476,6 +487,10 @@ class Network(google.protobuf.message.Message):
     @property
     def create_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """The wall-clock time at which the network was created."""
+
+    @property
+    def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """The names of the seeds, if the network is a self-organizing cluster."""
 
     def __init__(
         self,
@@ -494,9 +509,12 @@ class Network(google.protobuf.message.Message):
         failure: builtins.str = ...,
         strategy: builtins.str = ...,
         cluster: builtins.str = ...,
+        join: collections.abc.Iterable[builtins.str] | None = ...,
+        membership: builtins.bool = ...,
+        encrypted: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["create_time", b"create_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "cluster", b"cluster", "create_time", b"create_time", "engine", b"engine", "failure", b"failure", "link_count", b"link_count", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "cluster", b"cluster", "create_time", b"create_time", "encrypted", b"encrypted", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
 
 global___Network = Network
 
@@ -1179,7 +1197,7 @@ class Topology(google.protobuf.message.Message):
     NODES_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Required. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
-    `peerster network up --help` to list all topologies.
+    `peerster network up --help` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
     """
     nodes: builtins.int
     """Required. The number of nodes to create."""
@@ -1276,6 +1294,22 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         ) -> None: ...
         def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
 
+    @typing.final
+    class TagsEntry(google.protobuf.message.Message):
+        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: builtins.int
+        VALUE_FIELD_NUMBER: builtins.int
+        key: builtins.str
+        value: builtins.str
+        def __init__(
+            self,
+            *,
+            key: builtins.str = ...,
+            value: builtins.str = ...,
+        ) -> None: ...
+        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+
     NAME_FIELD_NUMBER: builtins.int
     ENGINE_FIELD_NUMBER: builtins.int
     SEED_FIELD_NUMBER: builtins.int
@@ -1297,6 +1331,10 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     OPEN_EXISTING_FIELD_NUMBER: builtins.int
     TEMPORARY_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
+    JOIN_FIELD_NUMBER: builtins.int
+    MEMBERSHIP_FIELD_NUMBER: builtins.int
+    TAGS_FIELD_NUMBER: builtins.int
+    ENCRYPTED_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
     engine: global___NetworkEngine.ValueType
@@ -1313,8 +1351,9 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     """
     network_file: builtins.str
     """The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
-    `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links` and
-    `program` fields must be unset. The file's timeline and workload start after its warm-up period.
+    `seed`, `strategy` and `cluster` override the values in the file. The `names`, `nodes`, `settings`, `links`,
+    `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
+    start after its warm-up period.
     """
     strategy: builtins.str
     """Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
@@ -1349,6 +1388,12 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`. If empty, the nodes
     are compatible with the EPFL course.
     """
+    membership: builtins.bool
+    """Optional. If true, the nodes keep member lists and detect failures. Without `join`, their neighbors remain those of
+    the topology. The default `cluster` is then `default`.
+    """
+    encrypted: builtins.bool
+    """Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`."""
     @property
     def topology(self) -> global___Topology:
         """A generated topology, such as a ring or a complete graph."""
@@ -1396,6 +1441,18 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         `admin` scope because the server connects to the given addresses.
         """
 
+    @property
+    def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Optional. The names of the seeds of a self-organizing cluster. Every node joins through the seeds whenever it starts,
+        and chooses its own neighbors. Any node can reach any other node unless a fault prevents it, and requests to add or
+        remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology` that has no name. This
+        field implies `membership`.
+        """
+
+    @property
+    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+        """Optional. The initial tags of every node. Requires `join` or `membership`."""
+
     def __init__(
         self,
         *,
@@ -1420,9 +1477,13 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         open_existing: builtins.bool = ...,
         temporary: builtins.bool = ...,
         cluster: builtins.str = ...,
+        join: collections.abc.Iterable[builtins.str] | None = ...,
+        membership: builtins.bool = ...,
+        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        encrypted: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_seed", b"_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "digest", b"digest", "edges", b"edges", "engine", b"engine", "files", b"files", "graphml", b"graphml", "links", b"links", "max_output_lines", b"max_output_lines", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_seed", b"_seed"]) -> typing.Literal["seed"] | None: ...
     @typing.overload
@@ -2505,7 +2566,9 @@ global___AdvanceResponse = AdvanceResponse
 
 @typing.final
 class ConvergedCondition(google.protobuf.message.Message):
-    """A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors."""
+    """A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors. With
+    membership, every node that is up must also list as alive exactly the members that it can reach.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -2895,6 +2958,7 @@ class NetworkEvent(google.protobuf.message.Message):
     LINK_FIELD_NUMBER: builtins.int
     FAULT_FIELD_NUMBER: builtins.int
     TRACE_FIELD_NUMBER: builtins.int
+    MEMBER_FIELD_NUMBER: builtins.int
     offset: builtins.int
     """The position of the event in the network's event history, starting at 1."""
     node: builtins.str
@@ -2927,6 +2991,10 @@ class NetworkEvent(google.protobuf.message.Message):
     def trace(self) -> peerster.v1.node_pb2.TraceEvent:
         """The node emitted a protocol event."""
 
+    @property
+    def member(self) -> global___MemberEvent:
+        """A member changed in the node's member list."""
+
     def __init__(
         self,
         *,
@@ -2939,12 +3007,39 @@ class NetworkEvent(google.protobuf.message.Message):
         link: global___LinkEvent | None = ...,
         fault: global___FaultEvent | None = ...,
         trace: peerster.v1.node_pb2.TraceEvent | None = ...,
+        member: global___MemberEvent | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace"] | None: ...
+    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace", "member"] | None: ...
 
 global___NetworkEvent = NetworkEvent
+
+@typing.final
+class MemberEvent(google.protobuf.message.Message):
+    """The details of a change to a member, as seen by one node."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: builtins.int
+    STATE_FIELD_NUMBER: builtins.int
+    REASON_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """The name of the member."""
+    state: peerster.v1.node_pb2.MemberState.ValueType
+    """The state of the member after the change."""
+    reason: peerster.v1.node_pb2.MemberChangeReason.ValueType
+    """The reason for the change."""
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+        state: peerster.v1.node_pb2.MemberState.ValueType = ...,
+        reason: peerster.v1.node_pb2.MemberChangeReason.ValueType = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["name", b"name", "reason", b"reason", "state", b"state"]) -> None: ...
+
+global___MemberEvent = MemberEvent
 
 @typing.final
 class PacketEvent(google.protobuf.message.Message):
@@ -4000,6 +4095,7 @@ class NetworkReport(google.protobuf.message.Message):
     LOWER_BOUND_TIME_FIELD_NUMBER: builtins.int
     RUMORS_PER_DELIVERY_FIELD_NUMBER: builtins.int
     MAX_PACKETS_PER_NODE_FIELD_NUMBER: builtins.int
+    MEMBERSHIP_FIELD_NUMBER: builtins.int
     version: builtins.str
     """The version of Peerster that produced the report."""
     seed: builtins.int
@@ -4056,6 +4152,10 @@ class NetworkReport(google.protobuf.message.Message):
     def lower_bound_time(self) -> google.protobuf.duration_pb2.Duration:
         """The minimum possible time for a rumor to reach the last node, given the links that existed and their minimum delay."""
 
+    @property
+    def membership(self) -> global___MembershipReport:
+        """The accuracy of the member lists. Unset if the network has no membership."""
+
     def __init__(
         self,
         *,
@@ -4080,11 +4180,51 @@ class NetworkReport(google.protobuf.message.Message):
         lower_bound_time: google.protobuf.duration_pb2.Duration | None = ...,
         rumors_per_delivery: builtins.float = ...,
         max_packets_per_node: builtins.int = ...,
+        membership: global___MembershipReport | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["lower_bound_time", b"lower_bound_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bytes_per_delivery", b"bytes_per_delivery", "bytes_with_headers_per_delivery", b"bytes_with_headers_per_delivery", "coverage", b"coverage", "delivery_count", b"delivery_count", "engine", b"engine", "lost_packet_count", b"lost_packet_count", "lower_bound_hops", b"lower_bound_hops", "lower_bound_payloads", b"lower_bound_payloads", "lower_bound_time", b"lower_bound_time", "max_hops", b"max_hops", "max_packets_per_node", b"max_packets_per_node", "packets", b"packets", "packets_per_delivery", b"packets_per_delivery", "redundancy", b"redundancy", "residue", b"residue", "rumor_count", b"rumor_count", "rumors_per_delivery", b"rumors_per_delivery", "seed", b"seed", "time", b"time", "up_node_count", b"up_node_count", "version", b"version"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["lower_bound_time", b"lower_bound_time", "membership", b"membership", "time", b"time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["bytes_per_delivery", b"bytes_per_delivery", "bytes_with_headers_per_delivery", b"bytes_with_headers_per_delivery", "coverage", b"coverage", "delivery_count", b"delivery_count", "engine", b"engine", "lost_packet_count", b"lost_packet_count", "lower_bound_hops", b"lower_bound_hops", "lower_bound_payloads", b"lower_bound_payloads", "lower_bound_time", b"lower_bound_time", "max_hops", b"max_hops", "max_packets_per_node", b"max_packets_per_node", "membership", b"membership", "packets", b"packets", "packets_per_delivery", b"packets_per_delivery", "redundancy", b"redundancy", "residue", b"residue", "rumor_count", b"rumor_count", "rumors_per_delivery", b"rumors_per_delivery", "seed", b"seed", "time", b"time", "up_node_count", b"up_node_count", "version", b"version"]) -> None: ...
 
 global___NetworkReport = NetworkReport
+
+@typing.final
+class MembershipReport(google.protobuf.message.Message):
+    """The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
+    a member as alive that it cannot reach. See docs/guides/network-files.md for the exact definitions.
+    """
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    DETECTION_TIME_FIELD_NUMBER: builtins.int
+    DETECTION_COUNT_FIELD_NUMBER: builtins.int
+    UNDETECTED_COUNT_FIELD_NUMBER: builtins.int
+    FALSE_FAILURE_COUNT_FIELD_NUMBER: builtins.int
+    MISSING_COUNT_FIELD_NUMBER: builtins.int
+    detection_count: builtins.int
+    """The number of outages that ended because the node reported the member as failed or left."""
+    undetected_count: builtins.int
+    """The number of outages that have not been detected yet."""
+    false_failure_count: builtins.int
+    """The number of times that a node reported a running, reachable member as failed."""
+    missing_count: builtins.int
+    """The number of pairs of a node and a reachable member that the node does not list as alive."""
+    @property
+    def detection_time(self) -> google.protobuf.duration_pb2.Duration:
+        """The duration of the longest outage, whether or not it was detected. Unset if there was no outage."""
+
+    def __init__(
+        self,
+        *,
+        detection_time: google.protobuf.duration_pb2.Duration | None = ...,
+        detection_count: builtins.int = ...,
+        undetected_count: builtins.int = ...,
+        false_failure_count: builtins.int = ...,
+        missing_count: builtins.int = ...,
+    ) -> None: ...
+    def HasField(self, field_name: typing.Literal["detection_time", b"detection_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["detection_count", b"detection_count", "detection_time", b"detection_time", "false_failure_count", b"false_failure_count", "missing_count", b"missing_count", "undetected_count", b"undetected_count"]) -> None: ...
+
+global___MembershipReport = MembershipReport
 
 @typing.final
 class CoverageTime(google.protobuf.message.Message):

@@ -33,6 +33,9 @@ interface AttachmentOptions {
   readonly leaseMs: number;
   /** Name of the node's cluster during the run, if any. */
   readonly cluster?: string | undefined;
+  /** Whether the node runs membership over the links of the run. */
+  readonly membership?: boolean;
+  readonly tags?: Readonly<Record<string, string>>;
   readonly settings: Settings;
   /** Name of a built-in dissemination strategy, or the path of a strategy module on this machine. */
   readonly strategy: string;
@@ -78,13 +81,13 @@ export class RunAttachment {
 
   /** Returns the options that override the startup options for the node's next instance. */
   getOverrides({ directories }: StartupOptions) {
-    const { settings, strategy, seed, hasStorage, cluster } = this.options;
+    const { settings, strategy, seed, hasStorage, cluster, membership = false, tags = {} } = this.options;
     return {
       cluster,
       // The run defines the links, and its other nodes do not have this node's key.
-      membership: false,
+      membership,
       join: [],
-      tags: {},
+      tags,
       clusterKey: undefined,
       settings: { ...settings },
       strategy,

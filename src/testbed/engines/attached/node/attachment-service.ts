@@ -22,6 +22,7 @@ import { ServiceContext } from '../../../../api/service-context.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { validateClusterMember, validateClusterName } from '../../../../core/protocol/cluster.js';
 import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
+import { validateTags } from '../../../../core/protocol/member.js';
 import { settings } from '../../../../core/protocol/settings.js';
 import { NodeServiceDefinition } from '../../../../gen/peerster/v1/node.js';
 import {
@@ -35,6 +36,7 @@ import {
   type WatchDatagramsResponse,
 } from '../../../../gen/peerster/v1alpha/attachment.js';
 import { type Fault, NodeState } from '../../../../gen/peerster/v1alpha/network.js';
+import { resolveClusterOptions } from '../../../../node/cluster-options.js';
 import type { NodeControl } from '../../../../node/control/node-control.js';
 import { parseAddress } from '../../../../node/udp/addresses/address.js';
 import { createPeer } from '../../../../node/udp/addresses/address-book.js';
@@ -69,8 +71,12 @@ function attach(node: AttachableNode, request: AttachRequest) {
   const described = describeNode(node.current, VERSION);
   const cluster = request.cluster === '' ? undefined : validateClusterName(request.cluster);
   validateClusterMember(cluster, request.settings, request.strategy === 'simple');
+  const { membership, tags } = request;
+  resolveClusterOptions({ cluster, membership, tags }, true);
   node.attach({
     cluster,
+    membership,
+    tags: validateTags(tags),
     run: request.runId,
     holder: request.holder === '' ? 'an unknown client' : request.holder,
     leaseMs: lease,

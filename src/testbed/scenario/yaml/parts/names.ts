@@ -92,7 +92,10 @@ export const memberTags: YamlSchema<Tags> = {
       const value = context.resolve(pair.value);
       const isMissing = value === undefined || (isScalar(value) && value.value === null);
       const key = keyOf(pair);
-      return [key, isMissing ? context.addProblem(pair, `missing value for tag "${key}"`) : tagValue.read(value, context)];
+      return [
+        key,
+        isMissing ? context.addProblem(pair, `missing value for tag "${key}"`) : tagValue.read(value, context),
+      ];
     });
     if (entries.some(([, value]) => value === undefined)) return undefined;
     return context.withSource(Object.fromEntries(entries) as Tags, node);

@@ -173,7 +173,10 @@ const override = record('an override', {
 
 /** Parses the list of per-node overrides. */
 const overrides: YamlSchema<readonly NodeOverride[]> = listOf(
-  transform(override, ({ nodes, settings = {}, strategy, tags }): NodeOverride => ({ nodes, settings, strategy, ...(tags && { tags }) })),
+  transform(
+    override,
+    ({ nodes, settings = {}, strategy, tags }): NodeOverride => ({ nodes, settings, strategy, ...(tags && { tags }) }),
+  ),
   'a list of per-node overrides',
 );
 
@@ -438,7 +441,10 @@ const fields = record('a network definition', {
     description:
       'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
   },
-  topology: { shape: topology, description: 'Graph that connects the nodes. Optional if `mobility` is set, and not allowed with `join`.' },
+  topology: {
+    shape: topology,
+    description: 'Graph that connects the nodes. Optional if `mobility` is set, and not allowed with `join`.',
+  },
   settings: {
     shape: nodeSettings,
     description: 'Settings for all nodes. See docs/reference/settings.md for the defaults.',
@@ -491,7 +497,8 @@ const fields = record('a network definition', {
   },
   end: {
     shape: duration,
-    description: 'Time at which the run ends. By default, the run ends when the network has converged. With membership, every member list must be accurate too.',
+    description:
+      'Time at which the run ends. By default, the run ends when the network has converged. With membership, every member list must be accurate too.',
   },
   timeout: { shape: duration, description: 'Maximum duration of the run if `end` is not set. Default: 1 min.' },
   assert: { shape: assertions, description: 'Assertions that must hold in every run.' },
