@@ -73,7 +73,7 @@ test('an embedded node joins, updates its tags and leaves when it is closed', { 
   bob.setTags({ role: 'leader' });
   await expect.poll(() => ann.members()[1], POLL).toMatchObject({ name: 'bob', tags: { role: 'leader' } });
   await bob.close();
-  expect(ann.members()[1]).toMatchObject({ state: 'left' });
+  await expect.poll(() => ann.members()[1], POLL).toMatchObject({ state: 'left' });
 });
 
 test('only a node without a key warns about a public address', async () => {

@@ -77,8 +77,9 @@ export class NeighborSelection {
     return contacts.some((contact) => contact !== undefined && this.isReached(contact));
   }
 
+  /** Whether `hasReached` is true for any address. */
   get hasReachedSeed(): boolean {
-    return [...this.seeds.values()].some((seed) => this.isReached(seed));
+    return [...this.seeds.keys(), ...this.joins.keys()].some((address) => this.hasReached(address));
   }
 
   /** Returns whether the user has asked for the contact, as a seed or in a call to `join`. */

@@ -11,7 +11,7 @@ const MAX_WARNED_SENDERS = 8;
 
 const KEY_MISMATCHES: Readonly<Partial<Record<DropReason, string>>> = {
   'wrong-key':
-    'the sender has a different cluster key or cluster name, or the datagrams were altered; give both nodes the same -cluster-key and -cluster',
+    'the sender has a different cluster key, or the datagrams were altered; give both nodes the same -cluster-key',
   unencrypted: 'this node encrypts its traffic but the sender has no cluster key; start the sender with -cluster-key',
   'no-key': 'the sender encrypts its traffic but this node has no cluster key; start this node with -cluster-key',
 };
