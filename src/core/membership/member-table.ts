@@ -23,6 +23,10 @@
 // members that have died meanwhile. A stale record therefore becomes live only after it has been reachable for
 // `failureDelay`. A newer record needs no such delay.
 //
+// Name conflicts: if two epochs of a name stay live for one detection time, the earlier starter keeps publishing new
+// records, and the later starter leaves when it receives one. Reachability alone proves nothing: the previous run of a
+// restarted node stays reachable for longer if one of its neighbors crashes too.
+//
 // Invariant: `unsettled` contains every entry whose state may change without a further packet or link change.
 
 import { epochOf } from '../protocol/epoch.js';
@@ -72,6 +76,7 @@ export class MemberTable implements LinkState, Timer {
   private leaveDeadline = NEVER;
   /** The end of the period after this node's own pause in which it reports no failures. */
   private graceEndsAt = -NEVER;
+  private defendedAt = -NEVER;
   private firstRefusalAt: number | undefined;
 
   constructor(
@@ -296,6 +301,7 @@ export class MemberTable implements LinkState, Timer {
     this.liveRecords = undefined;
     this.unsettled.add(entry);
     this.scheduleBatch();
+    if (this.hasLostNameTo(entry)) this.yieldName(record.address);
   }
 
   /** Returns whether there is room for another record, after evicting an unreachable one if necessary. */
@@ -411,20 +417,30 @@ export class MemberTable implements LinkState, Timer {
   /** Lists a live entry, unless another live epoch has its name. Returns the same as `settle`. */
   private claimName(entry: MemberEntry, now: number): number | undefined {
     const holder = this.members.holderOf(entry.record.name);
-    if (holder === this.store.self) {
-      if (!startedLater(this.self, entry.record)) return NEVER;
-      // The other epoch may be this node's previous run, whose links have not timed out yet.
-      const dueAt = Math.max(entry.since + this.detectionTime, this.graceEndsAt);
-      if (now < dueAt) return dueAt;
-      this.yieldName(entry.record.address);
-      return undefined;
-    }
+    if (holder === this.store.self) return this.defendName(entry, now);
     if (holder?.isLive === true) return NEVER;
     // Report the holder's departure first, if it arrived in the same batch.
     if (holder?.record.departure !== undefined) this.settle(holder, now);
     this.change(entry, holder === undefined ? 'joined' : 'restarted');
     if (holder !== undefined) this.scheduleExpiry(now + UNLISTED_EXPIRY_MS);
     return undefined;
+  }
+
+  /** Proves to a later epoch of this node's name that this node is running. Returns the same as `settle`. */
+  private defendName(rival: MemberEntry, now: number): number {
+    if (startedLater(this.self, rival.record)) return NEVER;
+    const interval = this.context.settings.keepaliveInterval / 4;
+    const dueAt = Math.max(rival.since + this.detectionTime, this.defendedAt + interval);
+    if (now < dueAt) return dueAt;
+    this.defendedAt = now;
+    this.publish({});
+    return now + interval;
+  }
+
+  /** Returns whether an entry whose record has just changed has the better claim to this node's name. */
+  private hasLostNameTo({ record, isLive, since }: MemberEntry): boolean {
+    if (record.name !== this.self.name || record.departure !== undefined || !isLive) return false;
+    return startedLater(this.self, record) && this.context.now >= since + this.detectionTime;
   }
 
   private change(entry: MemberEntry, reason: StateChange): void {

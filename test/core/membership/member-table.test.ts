@@ -1,19 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { infoOf } from '../../../src/core/membership/records.js';
 import { LIMITS, SAFE_PACKET_BYTES } from '../../../src/core/protocol/limits.js';
-import {
-  type MemberRecord,
-  type MemberUpdate,
-  memberUpdate,
-  validateTags,
-} from '../../../src/core/protocol/member.js';
+import { type MemberRecord, type MemberUpdate, memberUpdate, validateTags } from '../../../src/core/protocol/member.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { decode, encodedSize } from '../../../src/wire/codec.js';
 import { TableNetwork, type TableNode, takeChanges, viewOf } from './table-network.js';
 
 const SEEDS = [1, 2, 3, 4, 5];
 
-/** Returns the records of `count` members that form a chain, which starts at the member with epoch `anchor`. */
+/** Returns the records of `count` members that form a chain, which starts at `anchor`. */
 function chainOfRecords(network: TableNetwork, anchor: MemberRecord, count: number): MemberRecord[] {
   const epochs = Array.from({ length: count }, () => network.drawEpoch());
   return epochs.map((epoch, at) => ({
@@ -70,6 +65,7 @@ describe('failure detection', () => {
     const [a, b, c] = network.chain('a', 'b', 'c');
     network.inject(b, a, { ...c.table.self, sequence: 100, neighbors: [] });
     network.inject(b, a, { ...c.table.self, sequence: 101, neighbors: [a.table.self.epoch] });
+    expect(a.table.members.find('a')?.neighbors).toEqual(['b']);
     expect(a.table.nextHopTo('c')).toBeUndefined();
   });
 
@@ -233,6 +229,18 @@ describe('names', () => {
     expect([takeChanges(a), restarted.table.hasLeft]).toEqual([['c restarted'], false]);
   });
 
+  test('keeps a restarted node running while its dead previous run is still reachable', () => {
+    const network = new TableNetwork();
+    const [a, , old] = network.chain('a', 'b', 'c');
+    old.isRunning = false;
+    const restarted = network.add('c');
+    network.link(restarted, a);
+    network.run(10_000);
+    network.crash(old);
+    network.run(200);
+    expect([takeChanges(a), restarted.table.hasLeft]).toEqual([['c restarted'], false]);
+  });
+
   test('makes the later of two members with one name leave when they meet', () => {
     const network = new TableNetwork();
     const [first, a] = network.chain('twin', 'a');
@@ -277,7 +285,10 @@ describe('names', () => {
     expect(takeChanges(joiner)).toEqual([]);
     network.run(100);
     joiner.table.onNameRefused('seed');
-    expect([takeChanges(joiner), joiner.table.hasLeft]).toEqual([['a name-conflict', 'join-refused name-in-use'], true]);
+    expect([takeChanges(joiner), joiner.table.hasLeft]).toEqual([
+      ['a name-conflict', 'join-refused name-in-use'],
+      true,
+    ]);
   });
 });
 

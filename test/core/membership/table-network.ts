@@ -79,7 +79,16 @@ export class TableNetwork {
     };
     const table = new MemberTable(context, { address, addressOf: ({ host }) => host, open: () => undefined }, {});
     const { timers } = context;
-    const node: TableNode = { host: address, port: 1, table, timers, links: new Set(), events, limits, isRunning: true };
+    const node: TableNode = {
+      host: address,
+      port: 1,
+      table,
+      timers,
+      links: new Set(),
+      events,
+      limits,
+      isRunning: true,
+    };
     this.nodes.push(node);
     return node;
   }
