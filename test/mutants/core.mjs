@@ -291,6 +291,31 @@ export const CORE = [
     "return typeof hopOrReason === 'string' ? hopOrReason : undefined;",
     'return void hopOrReason;',
   ],
+  [
+    'one-way-link-makes-member-reachable',
+    'membership/record-store.ts',
+    'other !== undefined && listsNeighbor(other.record, record.epoch)',
+    'other !== undefined && !this.graph.edgesOf(vertex).includes(other.vertex)',
+  ],
+  [
+    'member-records-are-not-retransmitted',
+    'membership/member-table.ts',
+    'for (const sender of this.senders.values()) sender.retransmit();',
+    'for (const sender of this.senders.values()) for (let id = 1; id <= this.lastPacketId; id++) sender.onAcknowledged(id);',
+  ],
+  ['stale-record-revives-member', 'membership/member-table.ts', 'if (entry.isStale && now < dueAt) return dueAt;', ''],
+  [
+    'repair-sends-whole-member-table',
+    'membership/member-table.ts',
+    'if (theirs[range] !== ours[range]) sender.queue.add(entry);',
+    'if (range >= 0) sender.queue.add(entry);',
+  ],
+  [
+    'equal-start-times-keep-both-members',
+    'membership/records.ts',
+    'a.startedAt === b.startedAt ? a.epoch > b.epoch : a.startedAt > b.startedAt',
+    'a.startedAt > b.startedAt',
+  ],
   ['search-budget-is-not-decremented', 'search/search-requests.ts', 'Math.max(0, budget - 1)', 'Math.max(0, budget)'],
   [
     'search-budget-underflows',

@@ -94,6 +94,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   N: 'clusters',
   T: 'epochs and expiry',
   J: 'links between members',
+  V: 'the member table',
   U: 'datagram size',
   Z: 'encryption',
   P: 'peers',
