@@ -6,8 +6,8 @@
  * @type {import('./mutants.mjs').MutantEntry[]}
  */
 export const CORE = [
-  ['replayed-keepalive-confirms-link', 'membership/links.ts', 'isRecent && tick - age > link.echoedTick', 'isRecent'],
-  ['delayed-keepalive-confirms-link', 'membership/links.ts', 'if (isRecent && tick', 'if (tick'],
+  ['replayed-keepalive-confirms-link', 'membership/links.ts', 'isRecent && stamp !== link.stamp', 'isRecent'],
+  ['delayed-keepalive-confirms-link', 'membership/links.ts', 'if (isRecent && stamp', 'if (stamp'],
   ['own-pause-drops-links', 'membership/overlay.ts', 'this.links.excusePause(lateness);', ''],
   [
     'request-needs-no-challenge',

@@ -62,6 +62,8 @@ interface DialerHost {
 export class Dialer {
   /** Time for which each half of a handshake may take, and for which its stamps are valid, in milliseconds. */
   readonly timeout: number;
+  /** The round-trip time of the latest hello that was answered, in milliseconds. */
+  roundTrip = 0;
   private readonly dials = new Map<Peer, Dial>();
 
   constructor(
@@ -113,11 +115,12 @@ export class Dialer {
   }
 
   /** Continues a handshake with the address from which its challenge has arrived. */
-  onChallenge(dial: Dial, stamp: number, from: Peer): void {
+  onChallenge(dial: Dial, { stamp, echo }: Handshake, from: Peer): void {
     const { now } = this.context;
     const isFirst = dial.challenge === undefined;
     dial.challenge = stamp;
     if (!isFirst) return;
+    this.roundTrip = this.stamps.ageOf(echo, dial.offset);
     if (from !== dial.peer) {
       this.end(dial);
       dial.peer = from;

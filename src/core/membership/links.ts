@@ -1,7 +1,7 @@
 // The established links of a member, and the keepalives that monitor them (J5 to J7 in docs/reference/protocol.md).
 //
-// A link is confirmed whenever the neighbor echoes a recent stamp that it has not echoed before. Merely receiving
-// packets is not enough, so a link that works in one direction fails at both ends, and neither a replayed nor a delayed
+// A link is confirmed by every new keepalive that echoes a recent stamp of this node. Merely receiving packets is not
+// enough, so a link that works in only one direction fails at both ends, and neither a replayed nor a delayed
 // keepalive keeps a link alive. If a confirmation is overdue, the node sends many probes in quick succession, so that
 // packet loss alone is very unlikely to break the link.
 //
@@ -104,7 +104,7 @@ export class Links {
     if (ticksBetween(link.stamp, stamp) >= SHORT_STAMP_RANGE / 2) return false;
     // An old echo confirms nothing, but its keepalive is still answered. Two nodes that were both paused have no other.
     const isRecent = age * STAMP_TICK_MS <= settings.linkTimeout + settings.keepaliveInterval;
-    if (isRecent && tick - age > link.echoedTick) link.confirmedAt = now;
+    if (isRecent && stamp !== link.stamp) link.confirmedAt = now;
     link.echoedTick = tick - age;
     link.stamp = stamp;
     if (type === KeepaliveType.probe) this.send(link, KeepaliveType.plain);

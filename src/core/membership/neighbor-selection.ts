@@ -98,15 +98,14 @@ export class NeighborSelection {
     return [...new Set([...preferred, ...this.sample(neighbors, MAX_REFERRALS)])].slice(0, MAX_REFERRALS);
   }
 
-  /** @param roundTrip The round-trip time to the member that sent the redirect, in milliseconds. */
-  onRedirected({ contact, peer, redirects }: Dial, referrals: readonly string[], roundTrip: number): void {
+  onRedirected({ contact, peer, redirects }: Dial, referrals: readonly string[]): void {
     // If a partition heals, many nodes are redirected at once. Most need no link once the first link is known.
     const delay = redirects === 0 && this.links.healthyCount > 0 ? MERGE_DELAY_MS : 0;
     this.redirects.set(contact, {
       from: this.table.connections.addressOf(peer),
       referrals: redirects < MAX_REDIRECTS ? [...referrals] : [],
       count: redirects + 1,
-      timeout: REFERRAL_TIMEOUT_MS + 3 * roundTrip,
+      timeout: REFERRAL_TIMEOUT_MS + 2 * this.dialer.roundTrip,
       dueAt: this.context.now + delay,
     });
   }
@@ -118,7 +117,7 @@ export class NeighborSelection {
 
   onLinkUp(): void {
     this.growthRounds = 0;
-    this.growAt = Math.min(this.growAt, this.context.now + GROWTH_INTERVAL_MS);
+    this.growAt = Math.min(this.growAt, this.context.now + GROWTH_INTERVAL_MS + this.dialer.roundTrip);
   }
 
   /** Call this method while the member table still has the link. */
@@ -245,7 +244,9 @@ export class NeighborSelection {
     }
     const backoff = GROWTH_INTERVAL_MS * 2 ** Math.max(0, this.growthRounds - URGENT_GROWTH_ROUNDS);
     const interval = Math.min(backoff, healthy === 0 ? MAX_ISOLATED_INTERVAL_MS : MAX_GROWTH_INTERVAL_MS);
-    this.growAt = now + Math.ceil(interval * (0.5 + this.random.fraction() / 2));
+    // The next round waits for this round's challenge. Otherwise, nodes on a slow network would all end up full.
+    const responseTime = healthy === 0 ? 0 : 2 * this.dialer.roundTrip;
+    this.growAt = now + responseTime + Math.ceil(interval * (0.5 + this.random.fraction() / 2));
     return this.growAt;
   }
 

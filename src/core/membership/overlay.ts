@@ -228,7 +228,7 @@ export class Overlay implements LinkStateListener, Timer {
       this.formerNeighbors.delete(this.table.connections.addressOf(from));
     // Retransmissions routinely cause second replies, so a reply without a handshake is not counted as dropped.
     if (dial === undefined) return true;
-    if (type === HandshakeType.challenge) this.dialer.onChallenge(dial, stamp, from);
+    if (type === HandshakeType.challenge) this.dialer.onChallenge(dial, packet, from);
     else this.onDecision(dial, packet);
     this.wake();
     return true;
@@ -286,7 +286,7 @@ export class Overlay implements LinkStateListener, Timer {
     contact.outcome = undefined;
     if (dial.redirects === 0) contact.epoch = epoch;
     if (type === HandshakeType.redirect && (dial.flags & (HandshakeFlag.fixed | HandshakeFlag.essential)) === 0)
-      this.selection.onRedirected(dial, reply.referrals, this.stamps.ageOf(reply.echo, offset));
+      this.selection.onRedirected(dial, reply.referrals);
     else if (epoch !== this.table.self.epoch) this.selection.onDecided(dial);
     if (type === HandshakeType.accept && epoch !== this.table.self.epoch)
       this.establish({ ...reply, flags: reply.flags | dial.flags }, peer, offset);
