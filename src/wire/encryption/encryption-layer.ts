@@ -20,6 +20,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Context, Peer } from '../../core/protocol/context.js';
 import type { DropReason } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
+import { HandshakeType } from '../../core/protocol/link-packet.js';
 import type { Timer } from '../../core/protocol/timers.js';
 import { checkClusterHeader, encryptedKindOf } from '../cluster-header.js';
 import type { WirePacket } from '../codec.js';
@@ -160,7 +161,9 @@ export class EncryptionLayer implements Timer {
     const channel = this.channelOf(to);
     if (this.context.now - channel.heardAt > SEND_IDLE_MS) channel.current = undefined;
     this.sendOrQueue(channel, packet, bytes, this.context.now);
-    if (this.needsHandshake(channel)) this.requestHandshake(channel);
+    // A member repeats its link hellos at its own pace, which is slow for an address that is probably down.
+    const isLinkHello = packet.kind === 'handshake' && packet.type === HandshakeType.hello;
+    if (this.needsHandshake(channel)) this.requestHandshake(channel, isLinkHello ? 0 : RETRY_PERIOD_MS);
     this.schedule(channel);
   }
 
@@ -325,13 +328,13 @@ export class EncryptionLayer implements Timer {
     return current.parameters.key !== this.keys[0] || current.sentCount >= this.maxDatagramsPerKey / 2;
   }
 
-  /** Starts a handshake, or keeps the current handshake going for another `RETRY_PERIOD_MS`. */
-  private requestHandshake(channel: Channel): void {
+  /** Starts a handshake, or keeps the current handshake going for at least `period` more milliseconds. */
+  private requestHandshake(channel: Channel, period = RETRY_PERIOD_MS): void {
     const { now } = this.context;
     const handshake = channel.handshake ?? this.startHandshake(channel, now);
     // After a pause in the retries, start again with the short intervals.
     if (now > handshake.retryUntil && handshake.confirmation === undefined) handshake.attempts = 0;
-    handshake.retryUntil = now + RETRY_PERIOD_MS;
+    handshake.retryUntil = Math.max(handshake.retryUntil, now + period);
     if (handshake.retryAt <= now) this.retry(channel, handshake);
   }
 
