@@ -10,6 +10,8 @@
 export {
   faults,
   GapReason,
+  MemberChangeReason,
+  MemberState,
   MessageKind,
   Network,
   NetworkEngine,

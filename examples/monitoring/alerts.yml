@@ -52,6 +52,23 @@ groups:
           description: >-
             The peers are down or unreachable, or the peer list is out of date. Run `peerster peers` to list them.
 
+      - alert: PeersterMembersFailed
+        expr: max by (job) (peerster_members{state="failed"}) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} members of {{ $labels.job }} have failed"
+          description: >-
+            The members have crashed or are cut off by a partition. Run `peerster members --state failed` to list them.
+
+      - alert: PeersterMembersFlapping
+        expr: max by (job) (increase(peerster_member_changes_total{reason="recovered"}[30m])) > 5
+        labels: { severity: ticket }
+        annotations:
+          summary: "Members of {{ $labels.job }} keep failing and recovering without a restart"
+          description: >-
+            Check for packet loss and overloaded hosts, or raise the linkTimeout and failureDelay settings.
+
       - alert: PeersterRumorCollision
         expr: increase(peerster_packets_dropped_total{reason="collision"}[10m]) > 0
         labels: { severity: page }

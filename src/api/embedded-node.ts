@@ -17,7 +17,7 @@ import { gapOf, type LogEntry, type LogEntryKind, type MessageLog, type SkippedR
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
-import { requireMembership } from '../node/control/node-control-base.js';
+import { requireMembership, updateTags } from '../node/control/membership.js';
 import { listVersionVector } from '../node/control/version-vector.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
@@ -396,13 +396,19 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Replaces all tags of this node.
+   * Sets and removes tags of this node in one step. Other tags keep their values.
    *
-   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership, `INVALID_REQUEST` if the tags are
-   *   invalid or too large, or `CLOSED`.
+   * @param tags - The tags to add or overwrite.
+   * @param options - `remove` lists the keys of the tags to remove.
+   * @returns All tags of the node after the update.
+   * @throws {PeersterError} `INVALID_STATE` if the node runs without membership, `INVALID_REQUEST` if a tag is
+   *   malformed or the tags would exceed 512 bytes, or `CLOSED`.
    */
-  setTags(tags: Readonly<Record<string, string>>): void {
-    withPublicErrors(() => this.udp.command((node) => requireMembership(node).setTags(tags)));
+  updateTags(
+    tags: Readonly<Record<string, string>>,
+    { remove = [] }: { readonly remove?: readonly string[] } = {},
+  ): Record<string, string> {
+    return withPublicErrors(() => updateTags(this.udp, tags, remove));
   }
 
   /**

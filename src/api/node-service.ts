@@ -2,6 +2,7 @@
 
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
 import { cancelDownload } from '../node/control/follow-files.js';
+import { updateTags } from '../node/control/membership.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
 import {
   cancelSearch,
@@ -12,7 +13,7 @@ import {
   searchFiles,
   shareFile,
 } from './methods/files.js';
-import { createMemberReaders, joinCluster, updateTags } from './methods/members.js';
+import { createMemberReaders, joinCluster } from './methods/members.js';
 import { awaitRumors, listMessages, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
 import { MessageSender, type PublishListener } from './methods/send.js';
@@ -37,7 +38,7 @@ export function createNodeService(
     listPeers: (request, call) => listPeers(context, request, call),
     ...createMemberReaders(context),
     join: (request, call) => joinCluster(context, request, call),
-    updateTags: (request) => updateTags(context.control, request),
+    updateTags: ({ tags, removeKeys }) => ({ tags: updateTags(context.control, tags, removeKeys) }),
     searchFiles: (request, call) => searchFiles(context, request, call),
     cancelSearch: (request, call) => cancelSearch(context, request, call),
     listRoutes: (request, call) => listRoutes(context, request, call),

@@ -37,6 +37,8 @@ describe('peerster completion', () => {
     ['network fault co', ['corruption']],
     ['network run-until c', ['converged']],
     ['peers a', ['add']],
+    ['members --state f', ['failed']],
+    ['tags s', ['set']],
     ['messages --ki', ['--kind']],
     ['messages --kind p', ['private']],
     ['node -log-level ', ['error', 'warn', 'info', 'debug']],

@@ -70,7 +70,7 @@ test('an embedded node joins, updates its tags and leaves when it is closed', { 
   const ann = await startNode('ann', { cluster: 'default' });
   const bob = await startNode('bob', { join: [ann], tags: { role: 'worker' } });
   await bob.join(ann);
-  bob.setTags({ role: 'leader' });
+  bob.updateTags({ role: 'leader' });
   await expect.poll(() => ann.members()[1], POLL).toMatchObject({ name: 'bob', tags: { role: 'leader' } });
   await bob.close();
   await expect.poll(() => ann.members()[1], POLL).toMatchObject({ state: 'left' });

@@ -1,4 +1,4 @@
-// NodeService handlers for cluster membership: ListMembers, WatchMembers, Join and UpdateTags.
+// NodeService handlers for cluster membership: ListMembers, WatchMembers and Join.
 //
 // Changes are not stored in a log, so each watcher has its own bounded queue. A watcher that overflows its queue
 // receives a new snapshot instead. A snapshot is taken in the same event-loop iteration in which the queue is emptied,
@@ -12,8 +12,8 @@ import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { awaitChange } from '../../node/control/change-notifier.js';
+import { requireMembership } from '../../node/control/membership.js';
 import type { NodeControl } from '../../node/control/node-control.js';
-import { requireMembership } from '../../node/control/node-control-base.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
 import { stringToEnum } from '../messages/enums.js';
@@ -163,15 +163,3 @@ export const joinCluster: NodeHandler<'join'> = async ({ control }, { addresses,
     cancelDeadline();
   }
 };
-
-/** Sets and removes tags in one step. Throws INVALID_STATE or INVALID_REQUEST. */
-export function updateTags(control: NodeControl, { tags, removeKeys }: api.UpdateTagsRequest): api.UpdateTagsResponse {
-  const membership = control.query(requireMembership);
-  const conflict = removeKeys.find((key) => Object.hasOwn(tags, key));
-  if (conflict !== undefined)
-    throw invalidRequest(`cannot both set and remove the tag ${JSON.stringify(conflict.slice(0, 80))}; choose one`);
-  const removed = new Set(removeKeys);
-  const kept = Object.entries(membership.tags).filter(([key]) => !removed.has(key));
-  control.command(() => membership.setTags({ ...Object.fromEntries(kept), ...tags }));
-  return { tags: { ...membership.tags } };
-}

@@ -1,11 +1,11 @@
 // The listeners, waits, joining and shutdown that the UDP node and the emulator's nodes have in common.
 
-import type { Membership } from '../../core/membership/membership.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../core/protocol/names.js';
+import { requireMembership } from './membership.js';
 import type { JoinOptions, NodeClock } from './node-control.js';
 
 /** Lower bound for the default timeout of `join`. */
@@ -216,17 +216,6 @@ export abstract class NodeControlBase {
     this.closeController.abort(new PeersterError('CLOSED', message));
     for (const end of this.waiters.keys()) end(this.closing.reason as Error);
   }
-}
-
-/** Returns a node's membership. Throws INVALID_STATE if the node runs without membership. */
-export function requireMembership({ membership, cluster }: Node): Membership {
-  if (membership !== undefined) return membership;
-  const flags =
-    cluster === undefined ? '-join=SEED, or with -cluster=NAME and -membership' : '-membership or -join=SEED';
-  throw new PeersterError(
-    'INVALID_STATE',
-    `this node runs without membership; start it with ${flags} (in a test network, set "join" or "membership")`,
-  );
 }
 
 /** Creates the error for a join that another node has refused. */

@@ -184,27 +184,27 @@ function countPeers(control: NodeControl): readonly Sample[] {
   });
 }
 
-/** Registers the membership metrics, unless the node runs without membership. */
+/** Registers the membership metrics. The labeled metrics have no samples if the node runs without membership. */
 function addMemberMetrics(metrics: MetricRegistry, control: NodeControl): void {
   const { membership, name } = control.query((node) => node);
-  if (membership === undefined) return;
   metrics.gauge(
     {
       name: 'peerster_members',
       help: 'Number of cluster members including this node, by state (alive, failed or left).',
       labelNames: ['state'],
     },
-    () => MEMBER_STATES.map((state) => ({ labels: { state }, value: membership.count(state) })),
+    () => (membership ? MEMBER_STATES.map((state) => ({ labels: { state }, value: membership.count(state) })) : []),
   );
   metrics.gauge(
     { name: 'peerster_member_neighbors', help: 'Number of members to which this node has a working link.' },
-    () => membership.find(name)?.neighbors.length ?? 0,
+    () => membership?.find(name)?.neighbors.length ?? 0,
   );
   const countChange = metrics.manualCounter({
     name: 'peerster_member_changes_total',
     help: 'Total number of changes to cluster members that this node has seen, by reason.',
     labelNames: ['reason'],
   });
+  if (membership === undefined) return;
   for (const reason of MEMBER_CHANGE_REASONS) countChange({ reason }, 0);
   control.onEvent(new Set(['member']), (event) => event.kind === 'member' && countChange({ reason: event.reason }));
 }

@@ -1,0 +1,53 @@
+"""Tests listing and watching the members of an emulated cluster, joining, and tags."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from peerster import MemberChange, MemberChangeReason, MemberSnapshot, MemberState, Network, Node, PeersterError
+from peerster._creation import build_create_request
+
+
+@pytest.fixture
+def cluster(server: str, tmp_path: Path) -> Iterator[Network]:
+    file = tmp_path / "cluster.yaml"
+    file.write_text("join: n1\nnodes: 3\nseed: 7\n", encoding="utf-8")
+    with Network.create(server, build_create_request(topology=None, file=file)) as network:
+        network.advance(10)
+        yield network
+
+
+def test_members_are_filtered_by_state_and_tags(cluster: Network) -> None:
+    assert cluster["n2"].update_tags({"role": "db", "draining": ""}) == {"role": "db", "draining": ""}
+    assert cluster["n2"].update_tags(remove="draining") == {"role": "db"}
+    assert cluster["n2"].join(cluster["n3"]) == ["n3"]
+    cluster["n3"].kill()
+    cluster.advance(20)
+    node = cluster["n1"]
+    assert [(member.name, member.local) for member in node.members(state="alive")] == [("n1", True), ("n2", False)]
+    assert [member.neighbors for member in node.members(tags={"role": "db"})] == [["n1"]]
+    assert [member.reason for member in node.members(state=[MemberState.FAILED, "left"])] == ["unreachable"]
+    summary = node.info().membership
+    assert summary is not None and (summary.alive_count, summary.failed_count) == (2, 1)
+
+
+def test_member_watch_survives_a_timeout_and_a_restart(cluster: Network) -> None:
+    with cluster["n1"].watch_members(timeout=30) as watch:
+        snapshot = next(watch)
+        assert isinstance(snapshot, MemberSnapshot) and len(snapshot.members) == 3
+        with pytest.raises(PeersterError, match="within 30 s"):
+            next(watch)
+        cluster["n3"].kill()
+        change = next(watch)
+        assert isinstance(change, MemberChange)
+        assert (change.member.name, change.reason) == ("n3", MemberChangeReason.UNREACHABLE)
+        cluster["n1"].restart()
+        assert isinstance(next(watch), MemberSnapshot)
+
+
+def test_member_watch_names_the_flag_if_membership_is_disabled(alice: Node) -> None:
+    with pytest.raises(PeersterError, match="-join"):
+        alice.watch_members()
