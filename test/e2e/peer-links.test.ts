@@ -91,3 +91,17 @@ test("AddPeer on a local node's own UIPort creates a link", async () => {
   expect(await links()).toEqual(['n1 n2', 'n1 n3', 'n2 n3']);
   await direct.node.removePeer({ address: peer?.address ?? '' });
 });
+
+test.each(['local', 'processes'] as const)('Join accepts the name or the address of a node (%s)', async (engine) => {
+  const server = connectToRegistry(new NetworkRegistry(DEFAULT_PROGRAM_POLICY, ENGINE_KINDS));
+  onTestFinished(() => server.close());
+  await server.networks.createNetwork({
+    engine: NetworkEngine[`NETWORK_ENGINE_${engine.toUpperCase() as Uppercase<EngineKind>}`],
+    shape: { $case: 'networkFile', value: 'join: n1\nnodes: 2' },
+  });
+  const [n1, n2] = [server.node({ node: 'n1' }), server.node({ node: 'n2' })];
+  const joined = await n2.join({ addresses: [(await n1.getNode({})).node?.gossipAddress as string] });
+  expect(await n2.join({ addresses: ['n1', 'n2'] })).toEqual(joined);
+  await expect.poll(async () => [(await n2.listMembers({})).members[0]?.address]).toEqual(joined.reachedAddresses);
+  await expect(n2.join({ addresses: ['127.0.0.1:1'] })).rejects.toMatchObject({ reason: 'INVALID_ADDRESS' });
+});

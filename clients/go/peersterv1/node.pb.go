@@ -3183,7 +3183,7 @@ type Member struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`).
 	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// The member's gossip address, as `ip:port`. On an emulated network, this is the member's name.
+	// The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	// The current state of the member.
 	State MemberState `protobuf:"varint,4,opt,name=state,proto3,enum=peerster.v1.MemberState" json:"state,omitempty"`

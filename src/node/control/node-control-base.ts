@@ -11,7 +11,7 @@ import type { JoinOptions, NodeClock } from './node-control.js';
 /** Lower bound for the default timeout of `join`. */
 const MIN_JOIN_TIMEOUT_MS = 10_000;
 /** Maximum number of addresses in one `join` call, each of which can cost a DNS lookup. */
-const MAX_JOIN_ADDRESSES = 64;
+export const MAX_JOIN_ADDRESSES = 64;
 /** Maximum number of seeds that an error message lists. */
 const MAX_LISTED_SEEDS = 5;
 /** Maximum duration of `leave`. The protocol gives up sooner, unless the node is paused meanwhile. */

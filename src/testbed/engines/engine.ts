@@ -50,6 +50,13 @@ export interface PeerLinks {
    * @throws INVALID_ADDRESS if the address is unknown, or if the peer to add is the node itself or has been removed.
    */
   changePeer(node: number, change: PeerChange, address: string): Promise<string>;
+  /**
+   * Returns the address through which a node joins another node of the network, so that faults apply to the attempt.
+   *
+   * @param address The seed's name, or any address that the API has returned for the seed.
+   * @throws INVALID_ADDRESS if the address is unknown, or if a fixed topology has no link to the seed.
+   */
+  toSeedAddress(node: number, address: string): Promise<string>;
   /** Returns the gossip address of the node that a link's address leads to. Other addresses are returned unchanged. */
   toGossipAddress(address: string): string;
 }

@@ -6,6 +6,7 @@ import type { NodeRoute } from '../../api/node-route.js';
 import type { RequestBytes } from '../../api/rpc-method.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import type { PeerChange } from '../../node/control/node-control.js';
+import { MAX_JOIN_ADDRESSES } from '../../node/control/node-control-base.js';
 import type { PeerLinks } from '../engines/engine.js';
 
 interface Codec<Message> {
@@ -33,6 +34,14 @@ function rewriter<Message, Key extends string>(
 const REWRITERS: Readonly<Record<string, Rewriter>> = {
   AddPeer: rewriter(api.AddPeerResponse, 'address', ({ peer }) => (peer === undefined ? [] : [peer])),
   ListPeers: rewriter(api.ListPeersResponse, 'address', ({ peers }) => peers),
+  ListMembers: rewriter(api.ListMembersResponse, 'address', ({ members }) => members),
+  WatchMembers: rewriter(api.WatchMembersResponse, 'address', ({ event }) =>
+    event?.$case === 'snapshot' ? event.value.members : event?.value.member ? [event.value.member] : [],
+  ),
+  Join: (bytes, translate) => {
+    const { reachedAddresses } = api.JoinResponse.decode(bytes);
+    return api.JoinResponse.encode({ reachedAddresses: reachedAddresses.map(translate) }).finish();
+  },
   ListRoutes: rewriter(api.ListRoutesResponse, 'nextHop', ({ routes }) => routes),
   ListMessages: rewriter(api.ListMessagesResponse, 'receivedFrom', ({ messages }) => messages),
   WatchRumors: rewriter(api.WatchRumorsResponse, 'receivedFrom', ({ event }) =>
@@ -70,14 +79,26 @@ export class LinkedNodeRoute implements NodeRoute {
 
   /** Applies the peer change that a request asks for, if any, and returns the request to forward to the node. */
   private async prepare(method: string, requests: RequestBytes): Promise<RequestBytes> {
+    if (method === 'Join') return this.prepareJoin(requests);
     const [change, codec] = PEER_CHANGES[method] ?? [];
-    if (change === undefined || codec === undefined) return requests;
-    let address: string;
-    try {
-      ({ address } = codec.decode(requests as Uint8Array));
-    } catch {
-      return requests; // The node reports the malformed request.
-    }
-    return codec.encode({ address: await this.links.changePeer(this.node, change, address) }).finish();
+    const request = codec && tryDecode(codec, requests);
+    if (change === undefined || codec === undefined || request === undefined) return requests;
+    return codec.encode({ address: await this.links.changePeer(this.node, change, request.address) }).finish();
+  }
+
+  private async prepareJoin(requests: RequestBytes): Promise<RequestBytes> {
+    const request = tryDecode(api.JoinRequest, requests);
+    if (request === undefined || request.addresses.length > MAX_JOIN_ADDRESSES) return requests;
+    const addresses = await Promise.all(request.addresses.map((each) => this.links.toSeedAddress(this.node, each)));
+    return api.JoinRequest.encode({ ...request, addresses }).finish();
+  }
+}
+
+/** Decodes a request, or returns undefined if it is malformed. The node then reports the error. */
+function tryDecode<Message>(codec: Codec<Message>, requests: RequestBytes): Message | undefined {
+  try {
+    return codec.decode(requests as Uint8Array);
+  } catch {
+    return undefined;
   }
 }

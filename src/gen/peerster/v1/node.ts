@@ -1309,7 +1309,7 @@ export interface Member {
   name: string;
   /** The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`). */
   epoch: string;
-  /** The member's gossip address, as `ip:port`. On an emulated network, this is the member's name. */
+  /** The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name. */
   address: string;
   /** The current state of the member. */
   state: MemberState;

@@ -284,6 +284,21 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     throw unknownAddressError(address);
   }
 
+  async toSeedAddress(node: number, address: string): Promise<string> {
+    if (this.membership === undefined) return address; // The node reports that membership is disabled.
+    const other = await this.findByAddress(address);
+    if (other === undefined) throw unknownAddressError(address);
+    if (other === node) return this.gossipAddress(node) ?? address;
+    const seed = this.names[other] as string;
+    if (this.chosenLinks === undefined && !this.areLinked(node, other))
+      throw new PeersterError(
+        'INVALID_ADDRESS',
+        `${this.names[node]} has no link to ${seed}; link the two nodes first`,
+      );
+    // The members of the local engine address each other by name (see `createConnections`).
+    return this.kind === 'local' ? seed : this.addressOf(other, node);
+  }
+
   toGossipAddress(address: string): string {
     const node = this.nodeByAddress.get(address);
     return (node === undefined ? undefined : this.gossipAddress(node)) ?? address;

@@ -1668,7 +1668,7 @@ class Member(google.protobuf.message.Message):
     epoch: builtins.str
     """The identifier of the member's run, which changes at every start (see `NodeMessage.epoch`)."""
     address: builtins.str
-    """The member's gossip address, as `ip:port`. On an emulated network, this is the member's name."""
+    """The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name."""
     state: global___MemberState.ValueType
     """The current state of the member."""
     reason: global___MemberChangeReason.ValueType

@@ -1513,7 +1513,7 @@ export type Member = Message<"peerster.v1.Member"> & {
   epoch: string;
 
   /**
-   * The member's gossip address, as `ip:port`. On an emulated network, this is the member's name.
+   * The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name.
    *
    * @generated from field: string address = 3;
    */
