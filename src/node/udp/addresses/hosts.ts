@@ -135,8 +135,9 @@ export async function resolveAdvertisedAddress(bound: Address, configured: Addre
 export async function chooseMemberAddress(fallback: Address, others: readonly UdpPeer[]): Promise<Address> {
   const remote = others.find(({ host, isSelf }) => !isSelf && !isLoopback(host));
   const routed = remote && (await findSourceHost(remote));
-  // A socket that is bound to `::` also receives IPv4 datagrams, which helps on a machine without IPv6 addresses.
-  const host = routed ?? (isLoopback(fallback.host) ? routableHost(4) : fallback.host);
+  // A socket that is bound to `::` also receives IPv4 datagrams, but members with IPv4 sockets cannot send IPv6.
+  const prefersIpv4 = isLoopback(fallback.host) || others.some(({ host }) => !host.includes(':'));
+  const host = routed ?? (prefersIpv4 ? routableHost(4) : fallback.host);
   return isLoopback(host) ? fallback : { host, port: fallback.port, family: host.includes(':') ? 6 : 4 };
 }
 
