@@ -13,7 +13,7 @@ const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
 const settings = { keepaliveInterval: 100, linkTimeout: 700, failureDelay: 200 };
-const SET_FLAG = `-set=${Object.entries(settings).map((pair) => pair.join('='))}`;
+const SET_FLAGS = Object.entries(settings).map(([name, value]) => `-set=${name}=${value}`);
 const POLL = { timeout: 10_000 };
 
 test('members join with a key, reload it, refuse a duplicate name, fail and leave', { timeout: 30_000 }, async () => {
@@ -23,7 +23,7 @@ test('members join with a key, reload it, refuse a duplicate name, fail and leav
   const log: string[] = [];
   const seed = await startUdpNode('seed', { clusterKey, settings, onDiagnostic: (_, line) => log.push(line) });
   const find = (name: string) => seed.query(({ membership }) => membership?.find(name));
-  const flags = [`-join=${seed.info.gossipAddress}`, SET_FLAG, '-log-level=info'];
+  const flags = [`-join=${seed.info.gossipAddress}`, ...SET_FLAGS, '-log-level=info'];
   const start = (name: string, key: string) =>
     programs.node(`-name=${name}`, `-cluster-key=${key}`, `-tag=role=${name}`, ...flags);
 
