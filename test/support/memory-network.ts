@@ -135,6 +135,8 @@ interface MemoryNodeOptions {
   readonly start?: number;
   readonly strategy?: NodeOptions['strategy'];
   readonly encryption?: EncryptionOptions;
+  /** Membership options. A member's address is its index. */
+  readonly membership?: NodeOptions['membership'];
 }
 
 /** A node in a `MemoryNetwork`. It provides an `Endpoint` with a virtual clock, socket and disk. */
@@ -220,21 +222,20 @@ export class MemoryNode {
     this.scheduleFlush();
   }
 
-  private makeEndpoint({
-    name,
-    index,
-    peers,
-    settings: changes,
-    strategy,
-    start,
-    encryption,
-  }: MemoryNodeOptions): Endpoint {
+  private makeEndpoint(options: MemoryNodeOptions): Endpoint {
+    const { name, index, peers, settings: changes, strategy, start, encryption, membership } = options;
     const { network, address } = this;
     return new Endpoint({
       name,
       simple: false,
       cluster: network.cluster,
       encryption,
+      membership,
+      connections: membership && {
+        address: String(index),
+        addressOf: (peer) => String((peer as MemoryPeer).index),
+        open: (other) => network.peer(Number(other)),
+      },
       settings: settings(changes ?? {}),
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),

@@ -434,18 +434,24 @@ describe('an outsider', () => {
 });
 
 describe('an encrypted cluster', () => {
-  function startCluster(keys: readonly Uint8Array[]) {
+  function startCluster() {
     const network = new TappedNetwork(1, { delay: { min: 1, max: 5 } }, 'red');
-    const encryption = { keys, crypto: NODE_CIPHER_SUITE };
+    const encryption = { keys: [OLD], crypto: NODE_CIPHER_SUITE };
     const strategy = BUILT_IN_STRATEGIES.tree;
     const nodes = [0, 1, 2, 3].map((index) =>
-      network.spawn({ name: `member-${index}`, index, peers: [(index + 1) % 4], strategy, encryption }),
+      network.spawn({
+        name: `member-${index}`,
+        index,
+        strategy,
+        encryption,
+        membership: { seeds: index === 0 ? [] : ['0'], tags: {}, isSeed: index === 0 },
+      }),
     );
     return { network, nodes, first: nodes[0] as MemoryNode };
   }
 
   test('reveals no name or payload, respects the datagram size, and counts the true sizes', () => {
-    const { network, nodes, first } = startCluster([OLD]);
+    const { network, nodes, first } = startCluster();
     const text = 'confidential '.repeat(300);
     first.publish(text);
     expect(network.runUntil(() => nodes.every((node) => node.texts().includes(text)), 5_000)).toBe(true);
@@ -458,7 +464,7 @@ describe('an encrypted cluster', () => {
   });
 
   test('gives an outsider no peer entry and no message', () => {
-    const { network, first } = startCluster([OLD]);
+    const { network, first } = startCluster();
     network.run(3_000);
     const peers = [...first.node.neighbors];
     const forged = encode(rumor('mallory', 1, 'forged'), 'course');
@@ -469,18 +475,24 @@ describe('an encrypted cluster', () => {
     expect(network.captured.filter(({ to, kind }) => to === OUTSIDER && kind !== 'helloReply')).toEqual([]);
   });
 
-  test('delivers every message while the key is rotated under load', () => {
-    const { network, nodes } = startCluster([OLD]);
+  test('delivers every message and reports no failure while the key is rotated under load', () => {
+    const { network, nodes } = startCluster();
+    network.run(3_000);
+    const changes: unknown[] = [];
+    for (const node of nodes) node.onEvent = (event) => void (event.kind === 'member' && changes.push(event));
     let published = 0;
     for (const keys of [[OLD, NEW], [NEW, OLD], [NEW]])
       for (const rotating of nodes) {
+        for (const node of nodes) node.publish(`message ${published++}`);
+        network.run(1);
         rotating.command(() => rotating.endpoint.setKeys(keys));
-        for (let round = 0; round < 10; round++) {
+        for (let round = 0; round < 3; round++) {
           for (const node of nodes) node.publish(`message ${published++}`);
-          network.run(10);
+          network.run(round * 300);
         }
       }
     network.run(100);
+    expect([changes, nodes.map(({ node }) => node.membership?.list().length)]).toEqual([[], [4, 4, 4, 4]]);
     expect(nodes.map((node) => node.texts().length)).toEqual(nodes.map(() => published));
     expect(nodes.map(({ counters }) => counters.drops['no-session'] + counters.drops['wrong-key'])).toEqual([
       0, 0, 0, 0,

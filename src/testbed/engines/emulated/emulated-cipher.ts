@@ -1,5 +1,5 @@
 // A fast substitute for the cryptography of encrypted clusters. Browsers offer AES-GCM only asynchronously, and a
-// secure random source would make runs irreproducible.
+// secure random source would make runs differ.
 //
 // The substitute is not secure. It scrambles the payload and detects a wrong key and corruption, so handshakes,
 // datagram sizes and drop reasons are the same as with the real cipher.
@@ -33,7 +33,7 @@ export function emulateEncryption(random: Random): EncryptionOptions {
 
 const expectedTag = new Uint8Array(TAG_BYTES);
 
-/** Combines the payload with a linear congruential sequence, and appends a keyed FNV-1a checksum. */
+/** Combines the payload with a pseudorandom sequence, and appends a keyed FNV-1a checksum. */
 class Scrambler implements Aead {
   constructor(private readonly key: number) {}
 
