@@ -24,7 +24,7 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   discoveredPeerOrigins: 'delaying new origins from a discovered peer; if you trust the peer, add it with -peers',
   clockSkewMs: 'received a message that was published in the future; synchronize the clocks of the cluster',
   memberRecords: 'forgot an unreachable member early or ignored a new member, because the member table is full',
-  memberLinks: 'left a link out of the member record, because the node has too many links',
+  memberLinks: 'refused a link or left it out of the member record, because the node has too many links',
   tagBytes: 'refused tags that are too large (INVALID_REQUEST)',
   bufferedRumors: 'evicted an out-of-order rumor, which a peer will send again',
   bufferedRumorBytes: 'dropped an out-of-order rumor, which a peer will send again',

@@ -32,7 +32,7 @@ export interface MemberLink extends LinkedMember {
 export type LinkEnd = 'timeout' | 'closed';
 
 /** The links of one member. */
-export class Links {
+export class MemberLinks {
   private readonly byPeer = new Map<Peer, MemberLink>();
   private readonly byEpoch = new Map<string, MemberLink>();
   /** Time of the next round of keepalives, in milliseconds. */
@@ -117,7 +117,7 @@ export class Links {
     this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type), link.peer);
   }
 
-  /** Extends all timeouts by the time for which this node did not run, because the neighbors are not to blame for it. */
+  /** Extends all timeouts by the time for which this node did not run, and so could not receive keepalives. */
   excusePause(ms: number): void {
     for (const link of this.all) link.confirmedAt = Math.min(this.context.now, link.confirmedAt + ms);
   }

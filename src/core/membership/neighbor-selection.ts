@@ -17,7 +17,7 @@ import type { MemberRecord, MemberState } from '../protocol/member.js';
 import type { Random } from '../protocol/random.js';
 import { type Contact, contactAt, type Dial, type Dialer, type DialPlan } from './dialer.js';
 import type { LinkState, MembershipContext } from './link-state.js';
-import type { LinkEnd, Links, MemberLink } from './links.js';
+import type { LinkEnd, MemberLink, MemberLinks } from './links.js';
 import { minDegreeAfterShedding } from './shedding.js';
 
 /** The latest redirect on the way to a contact. */
@@ -54,7 +54,7 @@ export class NeighborSelection {
     private readonly context: MembershipContext,
     private readonly table: LinkState,
     private readonly peers: Peers,
-    private readonly links: Links,
+    private readonly links: MemberLinks,
     private readonly dialer: Dialer,
   ) {
     this.random = context.random.fork('neighbors');
@@ -264,8 +264,7 @@ export class NeighborSelection {
       return this.dial(standby, { isUrgent });
     }
     // All members are full. One of them must make room, or this node would fail together with its only neighbor.
-    const [full] =
-      healthy < Math.min(2, minDegreeAfterShedding(this.context.settings)) ? this.sample(candidates, 1) : [];
+    const [full] = healthy < minDegreeAfterShedding(this.context.settings) ? this.sample(candidates, 1) : [];
     if (full !== undefined)
       this.dial(contactAt(full.address, full.epoch), { flags: HandshakeFlag.essential, isUrgent });
   }

@@ -2,7 +2,7 @@
 //
 // This file answers handshakes, and keeps the links, the peer list and the member table in step. It relies on:
 //
-//   `Links`               keepalives, probes and timeouts
+//   `MemberLinks`         keepalives, probes and timeouts
 //   `Dialer`              the handshakes that this node starts
 //   `NeighborSelection`   which addresses to dial, and when
 //   `findRedundantLink`   which link to close if the node has too many
@@ -32,7 +32,7 @@ import type { MemberRecord, MemberState } from '../protocol/member.js';
 import type { Timer } from '../protocol/timers.js';
 import { type Dial, Dialer } from './dialer.js';
 import type { LinkState, LinkStateListener, MembershipContext } from './link-state.js';
-import { type LinkEnd, Links, type MemberLink } from './links.js';
+import { type LinkEnd, type MemberLink, MemberLinks } from './links.js';
 import { NeighborSelection } from './neighbor-selection.js';
 import { findRedundantLink } from './shedding.js';
 import { Stamps } from './stamps.js';
@@ -49,7 +49,7 @@ export interface OverlayHost {
 /** Maintains this node's links. */
 export class Overlay implements LinkStateListener, Timer {
   private readonly stamps: Stamps;
-  private readonly links: Links;
+  private readonly links: MemberLinks;
   private readonly dialer: Dialer;
   private readonly selection: NeighborSelection;
   /**
@@ -71,7 +71,7 @@ export class Overlay implements LinkStateListener, Timer {
     private readonly host: OverlayHost,
   ) {
     this.stamps = new Stamps(context, table.connections);
-    this.links = new Links(context, table, this.stamps, (link, end) => this.onLinkEnded(link, end));
+    this.links = new MemberLinks(context, table, this.stamps, (link, end) => this.onLinkEnded(link, end));
     this.dialer = new Dialer(context, this.stamps, this);
     this.selection = new NeighborSelection(context, table, host.peers, this.links, this.dialer);
     this.wake();
@@ -176,8 +176,8 @@ export class Overlay implements LinkStateListener, Timer {
   }
 
   /**
-   * Returns whether a gossip packet comes from a member that is no longer a neighbor, and must not make it a peer again.
-   * The address may since have passed to a node without membership, which reveals itself by its reply to a hello.
+   * Returns whether a gossip packet comes from a former neighbor, which must not become a peer again. The address may
+   * since have passed to a node without membership, which reveals itself by its reply to a hello.
    */
   isStray(from: Peer): boolean {
     if (this.formerNeighbors.size === 0 || this.host.peers.has(from)) return false;

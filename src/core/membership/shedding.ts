@@ -1,16 +1,19 @@
 // Finds the links that a member with too many neighbors can close without splitting the cluster (J12 in
 // docs/reference/protocol.md).
 //
-// A link is redundant if another path connects its ends. Two members that shed links at the same time could each rely on
-// the other's link, so the path must avoid every overfull member with a higher epoch. The member with the lowest epoch
-// then relies only on links that stay, and by induction every closed link has a replacement.
+// A link is redundant if another path connects its ends. Two members that shed links at the same time could each rely
+// on the other's link, so the path must avoid every overfull member with a higher epoch. The member with the lowest
+// epoch then relies only on links that stay, and by induction every closed link has a replacement.
 
 import type { Settings } from '../protocol/settings.js';
 import type { LinkState } from './link-state.js';
 
-/** Returns the number of links that a neighbor must keep. The neighbor then has no reason to insist on a new link. */
+/**
+ * Returns the number of links that a neighbor must keep. With two links, the neighbor survives the loss of one while it
+ * looks for a replacement, so it has no reason to insist on a link to a full member.
+ */
 export function minDegreeAfterShedding({ minNeighbors, maxNeighbors }: Settings): number {
-  return Math.min(minNeighbors, maxNeighbors - 1);
+  return Math.min(2, minNeighbors, maxNeighbors - 1);
 }
 
 /**

@@ -8,7 +8,7 @@ function testCluster(
   options: Omit<ClusterOptions, 'seed'>,
   run: (cluster: EmulatedCluster) => void | Promise<void>,
 ): void {
-  test(behavior, async () => {
+  test(`${behavior}`, async () => {
     for (const seed of seeds(2)) {
       const cluster = new EmulatedCluster({ ...options, seed });
       await run(cluster);
@@ -81,6 +81,7 @@ describe('neighbor selection', () => {
   const chain = [0, 1, 2, 3].map((node) => [node, node + 1] as const);
   testCluster('leaves a fixed topology unchanged', { nodes: 5, links: chain }, (cluster) => {
     cluster.checkConvergence(10_000, 'the start');
-    expect(cluster.running.map((node) => cluster.neighborsOf(node))).toEqual([[1], [0, 2], [1, 3], [2, 4], [3]]);
+    const neighbors = cluster.running.map((node) => cluster.neighborsOf(node)).join(' ');
+    cluster.check(neighbors === '1 0,2 1,3 2,4 3', `the neighbors are ${neighbors}`);
   });
 });
