@@ -126,6 +126,7 @@ class Soak implements SoakHost {
   private flagsFor(address: string, peers: readonly string[]): readonly string[] {
     return [
       '-cluster=soak',
+      '-membership=false',
       `-gossipAddr=${address}`,
       `-peers=${peers.join(',')}`,
       `-retention-size=${this.retentionBytes}B`,
