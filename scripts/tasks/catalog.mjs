@@ -39,7 +39,7 @@ const CHECKS = {
   },
   membership: {
     summary: 'Checks failure detection, healing and idle traffic in emulated clusters of up to 1,000 members.',
-    duration: '1 hour',
+    duration: 'hours',
     requires: '4 GiB of memory per job',
     usage: '[--seeds=N | --seed=N] [--encryption=both|on|off] [--jobs=N] [SCENARIO]...',
     script: 'scripts/verify/membership.mjs',

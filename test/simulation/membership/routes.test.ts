@@ -1,6 +1,8 @@
 // Simulates unicast traffic between members (R20 to R22 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import { joinOrigin } from '../../../src/core/protocol/epoch.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { replayHint, seeds } from '../../support/seeds.js';
@@ -78,6 +80,17 @@ describe('routes between members', () => {
     await network.resume(1);
     cluster.run(10_000);
     expect(network.node(0).routes.nextHop('n2')).toBe(network.peer(1));
+  });
+
+  test('leave the routes to other nodes to their rumors', () => {
+    const { network } = form({ seed: 1, nodes: 3, links: line(3) });
+    const message = rumor(joinOrigin('outsider', '0123456789abcdef'), 1, 'hello');
+    network.act(2, (node) => node.receive(message, network.peer(1)));
+    expect(network.node(2).routes.list()).toEqual([
+      { destination: 'outsider', nextHop: network.peer(1), id: 1 },
+      { destination: 'n0', nextHop: network.peer(1), id: 0 },
+      { destination: 'n1', nextHop: network.peer(1), id: 0 },
+    ]);
   });
 
   test.each([

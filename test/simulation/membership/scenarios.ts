@@ -232,8 +232,12 @@ async function crashHalf(cluster: EmulatedCluster, { seed, nodes }: RunOptions):
   cluster.figures['false failure reports after the crash'] = falseReports.length;
 }
 
-/** After every node has published, no node sends more than a small, constant amount of traffic. */
-function measureIdleTraffic(cluster: EmulatedCluster, { nodes, durationMs }: RunOptions): void {
+/**
+ * After every node has published, no node sends more than a small, constant amount of traffic. With an even seed, one
+ * member has failed, so the traffic includes the attempts to reach it.
+ */
+async function measureIdleTraffic(cluster: EmulatedCluster, { seed, nodes, durationMs }: RunOptions): Promise<void> {
+  if (seed % 2 === 0) await cluster.network.crash(cluster.draw(1)[0] as number);
   for (const node of cluster.running) {
     cluster.publish(node);
     cluster.run(10);
