@@ -69,7 +69,7 @@ describe('failure detection', () => {
     expect(a.table.nextHopTo('c')).toBeUndefined();
   });
 
-  test.each(SEEDS)('reports nothing if a member changes neighbors under 30%% packet loss (seed %i)', (seed) => {
+  test.each(SEEDS)('reports nothing if a member changes neighbors under heavy packet loss (seed %i)', (seed) => {
     const network = new TableNetwork(seed);
     const [a, b, c, d, e] = network.chain('a', 'b', 'c', 'd', 'e');
     network.loss = 0.3;
@@ -143,7 +143,7 @@ describe('failure detection', () => {
 });
 
 describe('leaving', () => {
-  test.each(SEEDS)('reaches every member within 1 s under 30%% packet loss (seed %i)', (seed) => {
+  test.each(SEEDS)('reaches every member within 1 s under heavy packet loss (seed %i)', (seed) => {
     const network = new TableNetwork(seed);
     const [a, ...others] = network.chain('a', 'b', 'c', 'd', 'e');
     network.loss = 0.3;
