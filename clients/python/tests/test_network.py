@@ -58,7 +58,7 @@ def test_self_organizing_cluster_detects_a_crash(create_network: StartNetwork) -
     info = network.info()
     assert (info.join, info.membership, info.encrypted) == (["n1"], True, True)
     network.await_converged()
-    network.crash("n1")
+    network.kill("n1")
     network.await_converged()
     membership = network.report().membership
     assert membership is not None

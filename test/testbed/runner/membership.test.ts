@@ -15,7 +15,7 @@ async function run(text: string) {
   const { report, result } = await runner.run();
   const membersOf = (name: string) =>
     runner.engine.control(runner.engine.find(name) as number)?.query(({ membership }) => membership?.list()) ?? [];
-  return { ...runner, membership: report.membership, result, membersOf };
+  return { engine: runner.engine, report, membership: report.membership, result, membersOf };
 }
 
 describe('network files', () => {
@@ -64,11 +64,12 @@ describe('a self-organizing cluster', () => {
   });
 
   test('lets added, restarted and churned nodes join through the seed', async () => {
-    const { engine, membership, result } = await run(`${CLUSTER}workload: { from: n1, once: 0 }
+    const { engine, report, membership, result } = await run(`${CLUSTER}workload: { from: n1, once: 0 }
 timeline: [{ at: 0, crash: n2 }, { at: 1 s, restart: n2, memory: lost }, { at: 1 s, add: { name: late } }]
 churn: { joins: { every: 1 s, uptime: 1 min }, until: 5 s }
 assert: noneLost`);
     expect(engine.names).toContain('guest1');
+    expect(report.lowerBounds).toMatchObject({ hops: 1, ms: 10 });
     expect([result.reasons, membership]).toMatchObject([[], { missing: 0, undetected: 0 }]);
   });
 
@@ -89,7 +90,7 @@ describe('the measurements', () => {
   });
 
   test('treat a node that cannot receive as unreachable', async () => {
-    const { membership } = await run(`${CLUSTER}timeline: { at: 0, linkFailure: { into: n5 } }`);
+    const { membership } = await run(`${CLUSTER}timeline: { at: 0, linkFailure: all, on: { into: n5 } }`);
     expect(membership).toMatchObject({ detections: 2 * 9, falseFailures: 0 });
   });
 

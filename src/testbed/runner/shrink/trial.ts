@@ -47,12 +47,14 @@ export interface TrialFailure {
 }
 
 const NOTHING_PUBLISHED = 'no messages were published';
+const NOTHING_DETECTED = 'no failure was detected';
 const FAILS_AT_ANY_SIZE = 'fails at any size';
 
 /** The failure categories that cannot be shrunk usefully, each with an explanation for the user. */
 export const UNSHRINKABLE_REASONS: Readonly<Record<string, string>> = {
   [NOTHING_PUBLISHED]:
     'the run failed because no messages were published; add a workload or check that its senders are running',
+  [NOTHING_DETECTED]: 'no member was unreachable for long enough to be detected; add a fault or extend the run',
   [FAILS_AT_ANY_SIZE]: 'the assertion would fail for a network of any size; check the limit that it sets',
 };
 
@@ -95,7 +97,7 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
   if (assertion.kind === 'conforms') return { category: 'violates a requirement', reachableMs: 0 };
   if (isAboutMembership(assertion))
     return {
-      category: checkAssertion(assertion, run).isInconclusive ? 'not measured' : 'limit exceeded',
+      category: checkAssertion(assertion, run).isInconclusive ? NOTHING_DETECTED : 'limit exceeded',
       reachableMs: 0,
     };
   const { rumors, deliveries } = run.report();

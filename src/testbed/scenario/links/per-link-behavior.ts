@@ -85,10 +85,10 @@ function ruleOf({ delay = 0, bytesPerSecond }: LinkWithProperties): LinkRule {
 
 /**
  * Returns the smallest per-link delay in a network with `links` links, in milliseconds. The result is 0 if any link has
- * no delay of its own.
+ * no delay of its own, or if there are no links yet.
  */
 export function minimumPerLinkDelay(described: readonly LinkWithProperties[], links: number): number {
-  return described.length < links
+  return described.length < Math.max(1, links)
     ? 0
     : described.reduce((min, { delay = 0 }) => Math.min(min, delay), Number.POSITIVE_INFINITY);
 }

@@ -124,7 +124,7 @@ describe('network file validation', () => {
     [
       'a network without a topology',
       'nodes: 3',
-      '1: the network has no links; set "topology" (for example, ring) or "mobility"',
+      '1: the network has no links; set "topology" (for example, ring), "join" or "mobility"',
     ],
     [
       'a network without nodes',
