@@ -106,8 +106,8 @@ async function printChanges(node: Node, filter: MemberFilter, flags: MembersFlag
         io.err(
           `peerster members: skipped ${formatCount(missedChangeCount, 'change')} because the output is read too slowly\n`,
         );
-      if (flags.json)
-        io.out(`${JSON.stringify({ snapshot: { members: members.map(Member.toJSON), missedChangeCount } })}\n`);
+      const snapshot = { members: members.map((member) => Member.toJSON(member)), missedChangeCount };
+      if (flags.json) io.out(`${JSON.stringify({ snapshot })}\n`);
       else await printMemberTable(members, io);
       continue;
     }
