@@ -187,7 +187,7 @@ describe('a link', () => {
 
   test('times out despite keepalives that were withheld and arrive one by one', () => {
     const node = linked().wait(2_000);
-    const withheld = node.takePackets('keepalive').map(({ packet }, at) => keepalive(at, packet.stamp, 0));
+    const withheld = node.takePackets('keepalive').map(({ packet }, at) => keepalive(at + 1, packet.stamp, 0));
     for (const packet of withheld.slice(0, 7)) node.receive(a, packet).wait(1_000);
     expect(node.node.neighbors).toEqual([]);
   });
