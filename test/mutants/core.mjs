@@ -270,8 +270,8 @@ export const CORE = [
   [
     'missing-route-is-not-reported',
     'unicast/private-messages.ts',
-    'if (!this.router.hasRoute(destination)) throw noRoute(destination, name);',
-    '',
+    'throw noRoute(destination, name, state);',
+    'void 0;',
   ],
   [
     'received-private-message-is-not-recorded',
