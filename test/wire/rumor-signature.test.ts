@@ -42,7 +42,7 @@ describe('signed rumor test vectors', () => {
     expect(readRumorSignature(next)).toMatchObject({ runId: 300, previousId: 1, previousHash: sha256(first.raw) });
   });
 
-  test('a signed rumor contains the hash of the next message, so that message needs no signature of its own', () => {
+  test('a signed rumor contains the hash of the next message, so the next message need not be signed', () => {
     const announced = vector('extension.rumor.announced');
     expect(nextHashBytes(next.raw)).toEqual(sha256(announced.raw));
     expect(readRumorSignature(announced)).toBeUndefined();

@@ -156,7 +156,8 @@ export class Tree implements Dissemination, StatusPolicy {
     for (let step = 0; step < validated.length; step++) {
       const peer = validated.at((first + step) % validated.length) as Peer;
       if (peer === from) continue;
-      // A peer of unknown capabilities may not have this node as a neighbor, so it might never request the rumor.
+      // A peer that has not announced its capabilities may not list this node as a neighbor, so it might never request
+      // the rumor.
       const isUnknown = !this.supportsTrees(peer) && !peers.isDialectKnown(peer) && !this.delivery.isSilent(peer);
       this.hasUnknownPeers ||= isUnknown;
       const link = this.linkTo(peer);

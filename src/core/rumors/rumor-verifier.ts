@@ -108,7 +108,10 @@ export class RumorVerifier {
     return anchors.some((anchor) => (signatures.read(anchor) ?? signatures.nextHash(anchor)) !== undefined);
   }
 
-  /** Returns whether a rumor has a valid signature of its own. A forged signature is reported as a dropped rumor. */
+  /**
+   * Returns whether the rumor itself carries a valid signature, so that it can be verified without the hash chain. A
+   * forged signature is reported as a dropped rumor.
+   */
   checkAnchor(rumor: Rumor, from: Peer): boolean {
     const arrival = { rumor, from, signature: this.signatures.read(rumor) };
     if (this.isGenuine(arrival)) return true;

@@ -123,7 +123,7 @@ export function isMissingValue(text: string): boolean {
   return /^(?:|-+|\?|\*|nan|n\/?a|null|none|-?inf|-?infinity)$/i.test(text);
 }
 
-/** Reports whether a field could be a value of a matrix, as opposed to a node name. */
+/** Reports whether a field looks like a matrix entry (a number, a duration or a missing value) and not a node name. */
 export function isMatrixCell(text: string): boolean {
   return isNumber(text) || isMissingValue(text) || /^\d+(?:[.,]\d+)? ?(?:[mu]?s)?$/.test(text);
 }
