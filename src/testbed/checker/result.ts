@@ -345,6 +345,7 @@ function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
   const { perDelivery, ...numbers } = run.report();
   return {
     ...numbers,
+    detections: numbers.membership?.detections ?? Number.NaN,
     falseFailures: numbers.membership?.falseFailures ?? Number.NaN,
     packetsPerDelivery: perDelivery.packets,
     bytesPerDelivery: perDelivery.bytes,

@@ -329,22 +329,33 @@ export function detectionTimeOf({ undetected, detectionTime = Number.NaN }: Memb
   return undetected > 0 ? Number.POSITIVE_INFINITY : detectionTime;
 }
 
-const MEMBERSHIP_ROWS: readonly (readonly [title: string, unit: string, read: (of: MembershipReport) => number])[] = [
+/**
+ * Returns the mean traffic that a running node sent after the warm-up, in whole bytes per second including headers. It
+ * is NaN if the run had no duration or no node is running at the end.
+ */
+export function bytesPerSecondPerNode({ load, durationMs }: NetworkReport): number {
+  return load.bytes === undefined || durationMs === 0 ? Number.NaN : Math.round((1_000 * load.bytes.mean) / durationMs);
+}
+
+type MembershipRow = readonly [title: string, unit: string, read: (of: MembershipReport, run: NetworkReport) => number];
+
+const MEMBERSHIP_ROWS: readonly MembershipRow[] = [
   ['detection time', ' ms', detectionTimeOf],
   ['mean detection time', ' ms', ({ meanDetectionTime = Number.NaN }) => meanDetectionTime],
   ['detections', '', ({ detections }) => detections],
   ['false failures', '', ({ falseFailures }) => falseFailures],
   ['undetected at the end', '', ({ undetected }) => undetected],
   ['missing at the end', '', ({ missing }) => missing],
+  ['bytes/s per node', '', (_membership, report) => bytesPerSecondPerNode(report)],
 ];
 
 /** Returns a header row and one row per membership metric, or no rows if the network has no membership. */
 export function membershipTable(runs: Reports): readonly (readonly string[])[] {
-  const reports = runs.flatMap(({ report }) => report.membership ?? []);
+  const reports = runs.flatMap(({ report }) => (report.membership ? [[report.membership, report] as const] : []));
   if (reports.length === 0) return [];
   const parts = reports.length === 1 ? (['median'] as const) : (['median', 'p10', 'p90', 'max'] as const);
   const rows = MEMBERSHIP_ROWS.flatMap(([title, unit, read]) => {
-    const over = distributionOf(reports.map(read));
+    const over = distributionOf(reports.map((each) => read(...each)));
     return Number.isNaN(over.max) ? [] : [[title, ...parts.map((part) => formatValue(over[part], unit))]];
   });
   return [['membership', ...(reports.length === 1 ? [''] : parts)], ...rows];

@@ -182,6 +182,11 @@ export const ASSERTION_KINDS = {
       'Asserts that every running node reports each crashed, paused, removed or cut-off member in time. Requires membership.',
     describe: ({ within }) => `failures detected within ${formatMs(within)}`,
   }),
+  detections: defineBounded(
+    'amount',
+    'detections',
+    'Asserts that the number of times that a node reported a crashed, paused, removed or cut-off member is within the given bounds. Use this to check that a short pause goes unreported. Requires membership.',
+  ),
   falseFailures: defineBounded(
     'amount',
     'false failures',
@@ -229,7 +234,7 @@ export function isBounded(assertion: Assertion): assertion is BoundedAssertion {
 
 /** Reports whether an assertion checks the members' views instead of messages or traffic. */
 export function isAboutMembership({ kind }: Assertion): boolean {
-  return kind === 'detected' || kind === 'falseFailures';
+  return kind === 'detected' || kind === 'detections' || kind === 'falseFailures';
 }
 
 /** Returns the delivery deadline of an assertion, or undefined if the assertion is not about delivery. */

@@ -3,6 +3,8 @@
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
+import { SWEEP_TASK } from '../../../src/testbed/runner/sweep/run-jobs.js';
+import type { TaskContext } from '../../../src/testbed/runner/workers/worker-process.js';
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 import { read } from '../scenario/yaml/files.js';
 
@@ -92,6 +94,25 @@ describe('the measurements', () => {
   test('treat a node that cannot receive as unreachable', async () => {
     const { membership } = await run(`${CLUSTER}timeline: { at: 0, linkFailure: all, on: { into: n5 } }`);
     expect(membership).toMatchObject({ detections: 2 * 9, falseFailures: 0 });
+  });
+
+  test.each([
+    ['PASS', '1 s'],
+    ['FAIL', '6 s'],
+  ])('give %s if no detection is allowed and a node pauses for %s', async (outcome, duration) => {
+    const timeline = `timeline: [{ at: 0, pause: n5 }, { at: ${duration}, resume: n5 }]`;
+    const { result } = await run(`${CLUSTER}${timeline}\nend: 10 s\nassert: { detections: { atMost: 0 } }`);
+    expect(result.outcome).toBe(outcome);
+  });
+
+  test('give a sweep the detections and the traffic per node and second', async () => {
+    const scenario = read(`${CLUSTER}timeline: { at: 0, crash: n3 }\nend: 10 s`);
+    const context = { signal: new AbortController().signal } as TaskContext;
+    const { metrics } = await SWEEP_TASK.execute({ scenario, engine: 'emulated', seed: 1 }, context);
+    expect(metrics).toMatchObject({ detections: 9, false_failures: 0 });
+    // Each node sends a keepalive of about 50 bytes per second to each of its 4 to 7 neighbors.
+    expect(metrics['bytes_per_second_per_node']).toBeGreaterThan(200);
+    expect(metrics['bytes_per_second_per_node']).toBeLessThan(1_000);
   });
 
   test('count reports that partial packet loss causes as false failures', async () => {

@@ -10,6 +10,7 @@ import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { mediansCsv, runsCsv } from '../../../testbed/report/sweep/csv.js';
 import {
   formatInterval,
+  MEMBERSHIP_COLUMNS,
   MIN_RUNS_PER_COMBINATION,
   mediansOf,
   type SweepMedians,
@@ -291,13 +292,14 @@ const METRIC_HEADINGS: Readonly<Record<string, string>> = {
   time_to_100_ms: 'time to 100%',
   residue: 'residue',
   packets_per_delivery: 'packets per delivery',
+  ...MEMBERSHIP_COLUMNS,
 };
 const MAX_TABLE_ROWS = 40;
 
 /** Formats the medians and their confidence intervals as a table with one row per combination. */
 function formatMedians(sweep: SweepMedians): string {
   const { parameters, combinations } = sweep;
-  const shown = { ...METRIC_HEADINGS, ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])) };
+  const shown = { ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])), ...METRIC_HEADINGS };
   const measures = selectDisplayedMetrics(sweep).filter(({ column }) => shown[column] !== undefined);
   const headings = [
     ...parameters.map(({ name }) => name),

@@ -54,8 +54,10 @@ type MetricNames = Omit<SweepMetric, 'number'>;
 
 /** The titles of the columns that only networks with membership have. */
 export const MEMBERSHIP_COLUMNS = {
-  detection_time_ms: 'failure detection time',
+  detection_time_ms: 'detection time',
+  detections: 'detections',
   false_failures: 'false failures',
+  bytes_per_second_per_node: 'bytes/s per node',
 } as const;
 
 /** Returns the columns that only some networks have: the membership metrics and the strategy's custom metrics. */
