@@ -14,7 +14,7 @@ const SECTIONS = {
   ),
   'Run nodes': inDirectory(
     'guides',
-    'run-a-cluster use-the-api generate-stubs embed persistence secure-api sign-messages monitoring containers troubleshooting',
+    'run-a-cluster tune-failure-detection use-the-api generate-stubs embed persistence secure-api sign-messages monitoring containers troubleshooting',
   ),
   'Test networks': inDirectory(
     'guides',
@@ -28,7 +28,10 @@ const SECTIONS = {
     'guides',
     'node-libraries external-nodes conformance maelstrom grading epfl-course epfl-course-2021 lessons',
   ),
-  Concepts: inDirectory('concepts', 'gossip delivery-guarantees clusters simulation outcomes threat-model comparison'),
+  Concepts: inDirectory(
+    'concepts',
+    'gossip delivery-guarantees clusters membership simulation outcomes threat-model comparison',
+  ),
   Reference: inDirectory(
     'reference',
     `api cli settings network-file grading-file python-client go-client typescript-client
