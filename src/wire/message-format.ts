@@ -167,8 +167,8 @@ const optional = <T>(field: Field<T>): Field<T | undefined> => ({
   write: (target, offset, tag, value) => (value === undefined ? offset : field.write(target, offset, tag, value)),
 });
 
-/** Defines a field that is omitted if it has its default value, as proto3 does for fields without presence. */
-const implicit = <T extends number | string>(field: Field<T>): Field<T> => ({
+/** Defines a field that is omitted if it is zero or empty. */
+const omitDefault = <T extends number | string>(field: Field<T>): Field<T> => ({
   ...field,
   write: (target, offset, tag, value) =>
     value === 0 || value === '' ? offset : field.write(target, offset, tag, value),
@@ -223,22 +223,22 @@ export const ROUTE_REPLY_FORMAT = new MessageFormat<RouteReply>(routeReply(0), {
 export const ROUTE_ACK_FORMAT = new MessageFormat<RouteAck>(routeAck(0, 0), { id: uint32(1), outcome: uint32(2) });
 
 export const HANDSHAKE_FORMAT = new MessageFormat<Handshake>(handshake(0, 0, 0), {
-  type: implicit(uint32(1)),
-  stamp: implicit(uint53(2)),
-  echo: implicit(uint53(3)),
-  name: implicit(name(4)),
-  epoch: implicit(name(5)),
-  address: implicit(text(6)),
-  capabilities: implicit(uint32(7)),
-  flags: implicit(uint32(8)),
+  type: omitDefault(uint32(1)),
+  stamp: omitDefault(uint53(2)),
+  echo: omitDefault(uint53(3)),
+  name: omitDefault(name(4)),
+  epoch: omitDefault(name(5)),
+  address: omitDefault(text(6)),
+  capabilities: omitDefault(uint32(7)),
+  flags: omitDefault(uint32(8)),
   referrals: repeated(text(9)),
 });
 
 export const KEEPALIVE_FORMAT = new MessageFormat<Keepalive>(keepalive(0, 0, 0), {
-  stamp: implicit(uint32(1)),
-  echo: implicit(uint32(2)),
-  hash: implicit(uint32(3)),
-  type: implicit(uint32(4)),
+  stamp: omitDefault(uint32(1)),
+  echo: omitDefault(uint32(2)),
+  hash: omitDefault(uint32(3)),
+  type: omitDefault(uint32(4)),
 });
 
 export const FRAGMENT_FORMAT = new MessageFormat<Fragment>(

@@ -992,9 +992,11 @@ func (x *VersionVectorEntry) GetEpoch() string {
 // Traffic counters for one packet type.
 type PacketCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-	// `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `fragment` or `path_probe`. A
-	// packet that is split into fragments is counted only as those fragments.
+	// The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
+	// `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `handshake`,
+	// `keepalive`, `members`, `fragment` or `path_probe`. Later versions may add types. A packet that is split into
+	// fragments is counted only as those fragments. With a cluster key, `encryption` counts the datagrams that carry no
+	// packet, which are session handshakes and acknowledgments.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The number of datagrams that were received and successfully decoded.
 	PacketsIn uint64 `protobuf:"varint,2,opt,name=packets_in,json=packetsIn,proto3" json:"packets_in,omitempty"`

@@ -70,12 +70,12 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
     case 'pathProbe':
       return { ...empty, pathProbe: omitKind(packet) };
     case 'keepalive':
-      return { ...empty, keepalive: omitKind(packet) };
+      return { ...empty, keepalive: omitDefaults(omitKind(packet)) };
     case 'handshake': {
       const { stamp, echo, referrals, ...fields } = omitKind(packet);
       return {
         ...empty,
-        handshake: { ...fields, stamp: BigInt(stamp), echo: BigInt(echo), referrals: [...referrals] },
+        handshake: { ...omitDefaults({ ...fields, stamp: BigInt(stamp), echo: BigInt(echo) }), referrals: [...referrals] },
       };
     }
     case 'routeAck':
@@ -105,6 +105,11 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         },
       };
   }
+}
+
+/** Removes the fields that are zero or empty, which the codec does not write in link packets. */
+function omitDefaults<T extends object>(fields: T): Partial<T> {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value))) as Partial<T>;
 }
 
 function memberRecordOf({ choosesNeighbors, departure, ...record }: MemberRecord): GeneratedMemberRecord {

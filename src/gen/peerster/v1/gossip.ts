@@ -835,44 +835,72 @@ export interface RouteAck {
   outcome?: number | undefined;
 }
 
-/** One step of opening a link between two members. See "Links between members" in docs/reference/protocol.md. */
+/**
+ * One step of opening a link between two members. See "Links between members" in docs/reference/protocol.md.
+ * Fields that are zero or empty may be omitted.
+ */
 export interface Handshake {
   /**
    * The step: 1 hello, 2 challenge, 3 request, 4 accept, 5 redirect, 6 name in use, 7 membership disabled. Steps 1, 2
    * and 7 have only the first three fields.
    */
-  type: number;
+  type?:
+    | number
+    | undefined;
   /** An unpredictable number from 2^42 to 2^49 - 1, which depends on the time and on the recipient's address. */
-  stamp: bigint;
+  stamp?:
+    | bigint
+    | undefined;
   /** The stamp of the packet that is being answered. A hello repeats its own stamp as padding. */
-  echo: bigint;
+  echo?:
+    | bigint
+    | undefined;
   /** The sender's name. */
-  name: string;
+  name?:
+    | string
+    | undefined;
   /** The sender's epoch, as 16 lowercase hexadecimal digits. */
-  epoch: string;
+  epoch?:
+    | string
+    | undefined;
   /** The address that the sender advertises. */
-  address: string;
+  address?:
+    | string
+    | undefined;
   /** The sender's capability bits, as in a StatusPacket. */
-  capabilities: number;
+  capabilities?:
+    | number
+    | undefined;
   /**
    * A bit set: 1 if the recipient is a configured peer of the sender, 2 if the sender must not be redirected, and 4 if
    * the sender has never had a link.
    */
-  flags: number;
+  flags?:
+    | number
+    | undefined;
   /** In a redirect, the addresses of up to three other members. */
   referrals: string[];
 }
 
-/** Shows that a link between two members works in both directions, or closes the link. */
+/**
+ * Shows that a link between two members works in both directions, or closes the link. Fields that are zero may be
+ * omitted.
+ */
 export interface Keepalive {
   /** The sender's current stamp, modulo 2^21. */
-  stamp: number;
+  stamp?:
+    | number
+    | undefined;
   /** The latest stamp that the sender has received on this link, modulo 2^21. */
-  echo: number;
+  echo?:
+    | number
+    | undefined;
   /** The hash of the sender's member table. */
-  hash: number;
+  hash?:
+    | number
+    | undefined;
   /** The purpose: 0 for a periodic keepalive or a reply, 1 to request an immediate reply, and 2 to close the link. */
-  type: number;
+  type?: number | undefined;
 }
 
 /**
@@ -5357,39 +5385,49 @@ export const RouteAck: MessageFns<RouteAck> = {
 };
 
 function createBaseHandshake(): Handshake {
-  return { type: 0, stamp: 0n, echo: 0n, name: "", epoch: "", address: "", capabilities: 0, flags: 0, referrals: [] };
+  return {
+    type: undefined,
+    stamp: undefined,
+    echo: undefined,
+    name: undefined,
+    epoch: undefined,
+    address: undefined,
+    capabilities: undefined,
+    flags: undefined,
+    referrals: [],
+  };
 }
 
 export const Handshake: MessageFns<Handshake> = {
   encode(message: Handshake, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.type !== 0) {
+    if (message.type !== undefined) {
       writer.uint32(8).uint32(message.type);
     }
-    if (message.stamp !== 0n) {
+    if (message.stamp !== undefined) {
       if (BigInt.asUintN(64, message.stamp) !== message.stamp) {
         throw new globalThis.Error("value provided for field message.stamp of type uint64 too large");
       }
       writer.uint32(16).uint64(message.stamp);
     }
-    if (message.echo !== 0n) {
+    if (message.echo !== undefined) {
       if (BigInt.asUintN(64, message.echo) !== message.echo) {
         throw new globalThis.Error("value provided for field message.echo of type uint64 too large");
       }
       writer.uint32(24).uint64(message.echo);
     }
-    if (message.name !== "") {
+    if (message.name !== undefined) {
       writer.uint32(34).string(message.name);
     }
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined) {
       writer.uint32(42).string(message.epoch);
     }
-    if (message.address !== "") {
+    if (message.address !== undefined) {
       writer.uint32(50).string(message.address);
     }
-    if (message.capabilities !== 0) {
+    if (message.capabilities !== undefined) {
       writer.uint32(56).uint32(message.capabilities);
     }
-    if (message.flags !== 0) {
+    if (message.flags !== undefined) {
       writer.uint32(64).uint32(message.flags);
     }
     for (const v of message.referrals) {
@@ -5497,14 +5535,14 @@ export const Handshake: MessageFns<Handshake> = {
 
   fromJSON(object: any): Handshake {
     return {
-      type: isSet(object.type) ? globalThis.Number(object.type) : 0,
-      stamp: isSet(object.stamp) ? BigInt(object.stamp) : 0n,
-      echo: isSet(object.echo) ? BigInt(object.echo) : 0n,
-      name: isSet(object.name) ? globalThis.String(object.name) : "",
-      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : "",
-      address: isSet(object.address) ? globalThis.String(object.address) : "",
-      capabilities: isSet(object.capabilities) ? globalThis.Number(object.capabilities) : 0,
-      flags: isSet(object.flags) ? globalThis.Number(object.flags) : 0,
+      type: isSet(object.type) ? globalThis.Number(object.type) : undefined,
+      stamp: isSet(object.stamp) ? BigInt(object.stamp) : undefined,
+      echo: isSet(object.echo) ? BigInt(object.echo) : undefined,
+      name: isSet(object.name) ? globalThis.String(object.name) : undefined,
+      epoch: isSet(object.epoch) ? globalThis.String(object.epoch) : undefined,
+      address: isSet(object.address) ? globalThis.String(object.address) : undefined,
+      capabilities: isSet(object.capabilities) ? globalThis.Number(object.capabilities) : undefined,
+      flags: isSet(object.flags) ? globalThis.Number(object.flags) : undefined,
       referrals: globalThis.Array.isArray(object?.referrals)
         ? object.referrals.map((e: any) => globalThis.String(e))
         : [],
@@ -5513,28 +5551,28 @@ export const Handshake: MessageFns<Handshake> = {
 
   toJSON(message: Handshake): unknown {
     const obj: any = {};
-    if (message.type !== 0) {
+    if (message.type !== undefined) {
       obj.type = Math.round(message.type);
     }
-    if (message.stamp !== 0n) {
+    if (message.stamp !== undefined) {
       obj.stamp = message.stamp.toString();
     }
-    if (message.echo !== 0n) {
+    if (message.echo !== undefined) {
       obj.echo = message.echo.toString();
     }
-    if (message.name !== "") {
+    if (message.name !== undefined) {
       obj.name = message.name;
     }
-    if (message.epoch !== "") {
+    if (message.epoch !== undefined) {
       obj.epoch = message.epoch;
     }
-    if (message.address !== "") {
+    if (message.address !== undefined) {
       obj.address = message.address;
     }
-    if (message.capabilities !== 0) {
+    if (message.capabilities !== undefined) {
       obj.capabilities = Math.round(message.capabilities);
     }
-    if (message.flags !== 0) {
+    if (message.flags !== undefined) {
       obj.flags = Math.round(message.flags);
     }
     if (message.referrals?.length) {
@@ -5548,35 +5586,35 @@ export const Handshake: MessageFns<Handshake> = {
   },
   fromPartial(object: DeepPartial<Handshake>): Handshake {
     const message = createBaseHandshake();
-    message.type = object.type ?? 0;
-    message.stamp = (object.stamp !== undefined && object.stamp !== null) ? BigInt(object.stamp) : 0n;
-    message.echo = (object.echo !== undefined && object.echo !== null) ? BigInt(object.echo) : 0n;
-    message.name = object.name ?? "";
-    message.epoch = object.epoch ?? "";
-    message.address = object.address ?? "";
-    message.capabilities = object.capabilities ?? 0;
-    message.flags = object.flags ?? 0;
+    message.type = object.type ?? undefined;
+    message.stamp = (object.stamp !== undefined && object.stamp !== null) ? BigInt(object.stamp) : undefined;
+    message.echo = (object.echo !== undefined && object.echo !== null) ? BigInt(object.echo) : undefined;
+    message.name = object.name ?? undefined;
+    message.epoch = object.epoch ?? undefined;
+    message.address = object.address ?? undefined;
+    message.capabilities = object.capabilities ?? undefined;
+    message.flags = object.flags ?? undefined;
     message.referrals = object.referrals?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseKeepalive(): Keepalive {
-  return { stamp: 0, echo: 0, hash: 0, type: 0 };
+  return { stamp: undefined, echo: undefined, hash: undefined, type: undefined };
 }
 
 export const Keepalive: MessageFns<Keepalive> = {
   encode(message: Keepalive, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.stamp !== 0) {
+    if (message.stamp !== undefined) {
       writer.uint32(8).uint32(message.stamp);
     }
-    if (message.echo !== 0) {
+    if (message.echo !== undefined) {
       writer.uint32(16).uint32(message.echo);
     }
-    if (message.hash !== 0) {
+    if (message.hash !== undefined) {
       writer.uint32(24).uint32(message.hash);
     }
-    if (message.type !== 0) {
+    if (message.type !== undefined) {
       writer.uint32(32).uint32(message.type);
     }
     return writer;
@@ -5641,25 +5679,25 @@ export const Keepalive: MessageFns<Keepalive> = {
 
   fromJSON(object: any): Keepalive {
     return {
-      stamp: isSet(object.stamp) ? globalThis.Number(object.stamp) : 0,
-      echo: isSet(object.echo) ? globalThis.Number(object.echo) : 0,
-      hash: isSet(object.hash) ? globalThis.Number(object.hash) : 0,
-      type: isSet(object.type) ? globalThis.Number(object.type) : 0,
+      stamp: isSet(object.stamp) ? globalThis.Number(object.stamp) : undefined,
+      echo: isSet(object.echo) ? globalThis.Number(object.echo) : undefined,
+      hash: isSet(object.hash) ? globalThis.Number(object.hash) : undefined,
+      type: isSet(object.type) ? globalThis.Number(object.type) : undefined,
     };
   },
 
   toJSON(message: Keepalive): unknown {
     const obj: any = {};
-    if (message.stamp !== 0) {
+    if (message.stamp !== undefined) {
       obj.stamp = Math.round(message.stamp);
     }
-    if (message.echo !== 0) {
+    if (message.echo !== undefined) {
       obj.echo = Math.round(message.echo);
     }
-    if (message.hash !== 0) {
+    if (message.hash !== undefined) {
       obj.hash = Math.round(message.hash);
     }
-    if (message.type !== 0) {
+    if (message.type !== undefined) {
       obj.type = Math.round(message.type);
     }
     return obj;
@@ -5670,10 +5708,10 @@ export const Keepalive: MessageFns<Keepalive> = {
   },
   fromPartial(object: DeepPartial<Keepalive>): Keepalive {
     const message = createBaseKeepalive();
-    message.stamp = object.stamp ?? 0;
-    message.echo = object.echo ?? 0;
-    message.hash = object.hash ?? 0;
-    message.type = object.type ?? 0;
+    message.stamp = object.stamp ?? undefined;
+    message.echo = object.echo ?? undefined;
+    message.hash = object.hash ?? undefined;
+    message.type = object.type ?? undefined;
     return message;
   },
 };

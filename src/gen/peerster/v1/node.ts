@@ -804,9 +804,11 @@ export interface VersionVectorEntry {
 /** Traffic counters for one packet type. */
 export interface PacketCount {
   /**
-   * The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
-   * `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `fragment` or `path_probe`. A
-   * packet that is split into fragments is counted only as those fragments.
+   * The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
+   * `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `handshake`,
+   * `keepalive`, `members`, `fragment` or `path_probe`. Later versions may add types. A packet that is split into
+   * fragments is counted only as those fragments. With a cluster key, `encryption` counts the datagrams that carry no
+   * packet, which are session handshakes and acknowledgments.
    */
   kind: string;
   /** The number of datagrams that were received and successfully decoded. */
