@@ -102,5 +102,7 @@ describe('stalled replication', () => {
     logger.check(35_000);
     logger.check(40_000);
     expect(lines.filter((line) => line.startsWith('warn'))).toHaveLength(5);
+    logger.check(100_000);
+    expect(lines.filter((line) => line.startsWith('warn'))).toHaveLength(10);
   });
 });

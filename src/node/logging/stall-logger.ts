@@ -4,20 +4,20 @@ import { STALL_CAUSES, type Stall, type StallCause } from '../../core/delivery/s
 import { formatAddress } from '../../core/protocol/address.js';
 import { formatOrigin } from '../../core/protocol/epoch.js';
 import { escapeName } from '../../core/protocol/names.js';
+import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
 
 const STALL_CHECK_INTERVAL_MS = 2_000;
-/** Maximum number of warnings per `STALL_WARNING_PERIOD_MS`. A peer can make up any number of origins. */
+/** Maximum number of warnings per minute. A peer can make up any number of origins. */
 const MAX_STALL_WARNINGS = 5;
-const STALL_WARNING_PERIOD_MS = 60_000;
 
 /** Logs each stall once, and again if its cause changes. */
 export class StallLogger {
   /** The cause that was last logged for each origin that is still stalled. */
   private readonly logged = new Map<string, StallCause>();
-  private checkAt = 0;
-  private periodEndsAt = 0;
-  private warningsLeft = 0;
+  /** Time of the last check, in monotonic milliseconds. */
+  private checkedAt = Number.NEGATIVE_INFINITY;
+  private readonly throttle = new LogThrottle(MAX_STALL_WARNINGS, () => this.checkedAt);
 
   constructor(
     private readonly listStalls: (now: number) => readonly Stall[],
@@ -26,12 +26,8 @@ export class StallLogger {
 
   /** Logs the changes since the last check, unless that check was recent. `now` is in monotonic milliseconds. */
   check(now: number): void {
-    if (now < this.checkAt) return;
-    this.checkAt = now + STALL_CHECK_INTERVAL_MS;
-    if (now >= this.periodEndsAt) {
-      this.periodEndsAt = now + STALL_WARNING_PERIOD_MS;
-      this.warningsLeft = MAX_STALL_WARNINGS;
-    }
+    if (now < this.checkedAt + STALL_CHECK_INTERVAL_MS) return;
+    this.checkedAt = now;
     const stalls = this.listStalls(now);
     const stalled = new Set(stalls.map(({ origin }) => origin));
     for (const key of this.logged.keys()) {
@@ -41,14 +37,14 @@ export class StallLogger {
       this.report('info', `replication of "${escapeName(origin)}" is no longer stalled`, { origin });
     }
     for (const stall of stalls)
-      if (this.warningsLeft > 0 && this.logged.get(stall.origin) !== stall.cause) this.warn(stall, stalls.length, now);
+      if (this.logged.get(stall.origin) !== stall.cause && this.throttle.allows(`${stall.cause} ${stall.origin}`))
+        this.warn(stall, stalls.length, now);
   }
 
   private warn(stall: Stall, stalledOrigins: number, now: number): void {
     const { nextId, peerNextId, since, cause } = stall;
     const [origin, peer] = [formatOrigin(stall.origin), formatAddress(stall.peer)];
     this.logged.set(stall.origin, cause);
-    this.warningsLeft--;
     this.report(
       'warn',
       `replication of "${escapeName(origin)}" has stalled: message ${nextId} has been missing for ${Math.round((now - since) / 1_000)} s, although ${peer} has reached ID ${peerNextId - 1}; likely cause: ${STALL_CAUSES[cause]}`,
