@@ -1,3 +1,4 @@
+import { setBounded } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 
@@ -30,9 +31,8 @@ export class RateLimiter {
   }
 
   private addBucket(peer: Peer, at: number): TokenBucket {
-    if (this.buckets.size >= LIMITS.rateLimitedPeers) this.buckets.delete(this.buckets.keys().next().value as Peer);
     const bucket = { tokens: this.burst, at };
-    this.buckets.set(peer, bucket);
+    setBounded(this.buckets, peer, bucket, LIMITS.rateLimitedPeers);
     return bucket;
   }
 }

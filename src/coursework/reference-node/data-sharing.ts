@@ -3,11 +3,13 @@
 // A file is split into chunks, and its metafile lists the keys of the chunks, one per line. Chunks and metafiles share
 // one blob store, in which the key is the hexadecimal SHA-256 hash of the contents. A naming store maps file names to
 // metahashes. The catalog records which nodes have each key, and is populated from search replies.
+
 import { createHash, randomUUID } from 'node:crypto';
 import { EventEmitter, on, once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RE2JS } from 're2js';
+import { setBounded } from '../../core/collections.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
@@ -263,8 +265,7 @@ export class DataSharingService {
   /** Sends a search request and yields the files in each reply until `timeout` milliseconds have passed. */
   private async *search(Pattern: string, Budget: number, timeout: number): AsyncGenerator<FoundFile, void> {
     const RequestID = randomUUID();
-    if (this.searches.size >= COURSE_LIMITS.searches) this.searches.delete(this.searches.keys().next().value as string);
-    this.searches.set(RequestID, COURSE_LIMITS.searchMatches);
+    setBounded(this.searches, RequestID, COURSE_LIMITS.searchMatches, COURSE_LIMITS.searches);
     const replies = on(this.replies, `search ${RequestID}`, { signal: timeoutSignal(timeout) });
     this.forward({ RequestID, Origin: this.host.address, Pattern, Budget }, this.host.neighbors);
     try {

@@ -3,6 +3,7 @@
 // remembers the reason until the name is deleted or reused.
 
 import { apiError } from '../../api/api-error.js';
+import { setBounded } from '../../core/collections.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { validateName } from '../../core/protocol/node-name.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
@@ -180,8 +181,8 @@ export class NetworkRegistry {
   private stop(hosted: HostedNetwork): void {
     const { name, directory, memory } = hosted;
     // Store only the message, because the stack trace of the error refers to the network's objects.
-    this.stopped.set(name, { message: (memory.stopped.reason as Error).message, directory });
-    if (this.stopped.size > MAX_STOPPED_NETWORKS) this.stopped.delete(this.stopped.keys().next().value as string);
+    const { message } = memory.stopped.reason as Error;
+    setBounded(this.stopped, name, { message, directory }, MAX_STOPPED_NETWORKS);
     this.byName.delete(name);
     // The network may be in the middle of a step, so close it afterward.
     const ended = Promise.resolve().then(() => this.end(hosted));

@@ -1,5 +1,6 @@
 // Traffic checks for the wire format, for the hop limit of routed packets, and for the budget of search requests.
 // Identifiers such as W2 refer to the requirements in docs/reference/protocol.md.
+import { setBounded } from '../../../core/collections.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
@@ -86,8 +87,7 @@ export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
     if (!isUnicast(packet)) return;
     const received = this.records.ensure(() => new Map(), seen.to);
     const key = packetKeyOf(packet);
-    received.set(key, [...(received.get(key) ?? []).slice(-16), { ...seen, packet }]);
-    if (received.size > MAX_TRACKED_PACKETS) received.delete(received.keys().next().value as string);
+    setBounded(received, key, [...(received.get(key) ?? []).slice(-16), { ...seen, packet }], MAX_TRACKED_PACKETS);
   }
 
   sent(seen: ObservedPacket): void {
@@ -143,8 +143,8 @@ export class SearchBudgetCheck extends BaseTrafficCheck implements TrafficCheck 
     if (packet.kind !== 'searchRequest') return;
     const received = this.records.ensure(() => new Map(), seen.to);
     const key = searchKeyOf(packet);
-    if ((received.get(key)?.packet.budget ?? 0) < packet.budget) received.set(key, { ...seen, packet });
-    if (received.size > MAX_TRACKED_SEARCHES) received.delete(received.keys().next().value as string);
+    if ((received.get(key)?.packet.budget ?? 0) < packet.budget)
+      setBounded(received, key, { ...seen, packet }, MAX_TRACKED_SEARCHES);
   }
 
   sent(seen: ObservedPacket): void {
