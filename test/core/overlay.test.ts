@@ -68,6 +68,13 @@ function dialedPorts(node: NodeHarness): readonly number[] {
 }
 
 describe('the link handshake', () => {
+  test('keeps dialing an address from a Join call that has not responded for a minute', () => {
+    const node = member();
+    node.node.membership?.join([`${a.port}`]);
+    node.wait(60_000).takeSent();
+    expect(dialedPorts(node.wait(5_000))).toEqual([a.port]);
+  });
+
   test('answers a hello with no more bytes, and learns no peer', () => {
     const node = member().receive(a, HELLO).wait(10_000);
     expect(node.takeSent().map(({ packet }) => encodedSize(packet))).toEqual([encodedSize(HELLO)]);

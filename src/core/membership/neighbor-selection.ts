@@ -35,8 +35,8 @@ interface Redirect {
 /** The addresses that a member may dial, and the schedule for dialing them. */
 export class NeighborSelection {
   private seeds = new Map<string, Contact>();
-  /** The addresses that the user has asked this node to join, with the time at which the node stops trying. */
-  private readonly joins = new Map<string, { readonly contact: Contact; readonly until: number }>();
+  /** The addresses that the user has asked this node to join. `until` is unset after `JOIN_DURATION_MS`. */
+  private readonly joins = new Map<string, { readonly contact: Contact; until: number | undefined }>();
   /** The addresses of failed members and of neighbors that timed out, with the least recently tried first. */
   private readonly lost = new Map<string, Contact>();
   /** Members that were reachable when a link ended. An isolated node needs them until `lost` has been filled. */
@@ -174,8 +174,13 @@ export class NeighborSelection {
 
   private dialJoins(): number {
     let next = Number.POSITIVE_INFINITY;
-    for (const { contact, until } of this.joins.values()) {
-      if (this.context.now >= until || this.isReached(contact)) continue;
+    for (const join of this.joins.values()) {
+      const { contact } = join;
+      if (join.until !== undefined && this.context.now >= join.until) {
+        join.until = undefined;
+        if (!this.isReached(contact)) this.remember(contact);
+      }
+      if (join.until === undefined || this.isReached(contact)) continue;
       if (this.isDue(contact)) this.dial(contact);
       next = Math.min(next, Math.max(contact.retryAt, this.context.now + GROWTH_INTERVAL_MS));
     }
@@ -336,7 +341,7 @@ export class NeighborSelection {
 /** Interval between attempts to reach a seed or a lost member, in milliseconds. */
 const HEAL_INTERVAL_MS = 2_500;
 
-/** Time for which a node keeps trying an address that was passed to `join`, in milliseconds. */
+/** Time after which an address from `join` is dialed only as often as a lost member, in milliseconds. */
 const JOIN_DURATION_MS = 10_000;
 
 /** Number of addresses that a node without links dials at once. */
