@@ -8,6 +8,7 @@ export function ring(
   size: number,
   settings: Partial<Settings> = {},
   strategy?: NodeOptions['strategy'],
+  membership?: NodeOptions['membership'],
 ): readonly MemoryNode[] {
   const nodes = Array.from({ length: size }, (_, index) =>
     network.spawn({
@@ -16,6 +17,7 @@ export function ring(
       peers: [(index + 1) % size, (index + size - 1) % size],
       settings,
       strategy,
+      membership,
     }),
   );
   network.run(1_000);

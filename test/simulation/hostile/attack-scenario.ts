@@ -24,11 +24,13 @@ export class AttackScenario {
       readonly size?: number;
       readonly signatures?: number;
       readonly cluster?: string | undefined;
+      readonly hasMembership?: boolean;
     } = {},
   ) {
     this.network = new MemoryNetwork(options.seed ?? 1, {}, options.cluster);
     const { extensions = 1, signatures = 0 } = options;
-    this.nodes = ring(this.network, options.size ?? 6, { extensions, signatures });
+    const membership = options.hasMembership ? { seeds: [], tags: {}, isSeed: true } : undefined;
+    this.nodes = ring(this.network, options.size ?? 6, { extensions, signatures }, undefined, membership);
     this.nextPublishAt = this.network.now;
   }
 

@@ -14,10 +14,14 @@ import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS 
  */
 const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 
-test.each(seeds(1).flatMap((seed) => [undefined, 'red'].map((cluster) => [seed, cluster] as const)))(
-  'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d, cluster %s)',
-  (seed, cluster) => {
-    const scenario = new AttackScenario({ seed, size: 3, signatures: 1, cluster });
+const MODES = ['no cluster', 'cluster', 'membership'] as const;
+
+test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const)))(
+  'fuzzed packets of every kind do not corrupt honest messages or make nodes exceed the anti-amplification limit (seed %d, %s)',
+  (seed, mode) => {
+    const cluster = mode === 'no cluster' ? undefined : 'red';
+    const hasMembership = mode === 'membership';
+    const scenario = new AttackScenario({ seed, size: 3, signatures: 1, cluster, hasMembership });
     const { network, nodes } = scenario;
     const drops = new Set<string>();
     for (const node of nodes) node.onEvent = (event) => void (event.kind === 'dropped' && drops.add(event.reason));
@@ -53,6 +57,8 @@ test.each(seeds(1).flatMap((seed) => [undefined, 'red'].map((cluster) => [seed, 
     });
     scenario.expectAllDelivered();
     scenario.expectBounded();
+    for (const { node } of hasMembership ? nodes : [])
+      expect(node.membership?.list(), replayHint(seed)).toMatchObject(names.map((name) => ({ name, state: 'alive' })));
     const reasons = ['bad-fragment', 'bad-status', ...(cluster === undefined ? [] : ['bad-epoch'])];
     expect([...drops], replayHint(seed)).toEqual(expect.arrayContaining(reasons));
     for (const { sent, received } of senders.slice(VALIDATED_SENDERS))
