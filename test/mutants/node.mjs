@@ -52,5 +52,6 @@ export const NODE = [
     'if (!peers.has(address)) this.store.setMetadata(PEER_PREFIX + address, undefined);',
     'void address;',
   ],
+  ['member-link-is-restored-as-peer', 'storage/peer-store.ts', ' && !node.isLinked(peer)', ''],
   ['final-log-lines-are-not-flushed', 'logging/line-writer.ts', 'this.flush();\n    const end', 'const end'],
 ];

@@ -104,6 +104,19 @@ test('a restarted node restores its peers and routes unless forgetPeers is set',
   expect(third.query((core) => [core.listPeers(), core.routes.list()])).toEqual([[], []]);
 });
 
+test('a restarted member does not restore its links as peers', async () => {
+  const bob = await startBob({ cluster: 'red' });
+  const first = await start({ cluster: 'red' });
+  await first.join([bob.info.gossipAddress]);
+  await publish(bob, 'I am here');
+  await waitForMessages(first, 1);
+  expect(first.query((core) => core.listPeers())).toHaveLength(1);
+  await close(first);
+  await close(bob);
+  const second = await start({ cluster: 'red' });
+  expect(second.query((core) => core.listPeers())).toEqual([]);
+});
+
 test('peers added with AddPeer stay configured after a restart, but peers passed at startup do not', async () => {
   const first = await start({ peers: ['127.0.0.1:4001'] });
   const { client } = await startTestServer(first);
