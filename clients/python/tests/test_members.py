@@ -1,7 +1,9 @@
-"""Tests listing and watching the members of an emulated cluster, joining, and tags."""
+"""Tests listing and watching the members of a cluster, joining, and tags."""
 
 from __future__ import annotations
 
+import base64
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -51,3 +53,19 @@ def test_member_watch_survives_a_timeout_and_a_restart(cluster: Network) -> None
 def test_member_watch_names_the_flag_if_membership_is_disabled(alice: Node) -> None:
     with pytest.raises(PeersterError, match="-join"):
         alice.watch_members()
+
+
+def test_start_passes_the_cluster_options_to_the_node(tmp_path: Path) -> None:
+    key = tmp_path / "cluster.key"
+    key.touch(mode=0o600)
+    key.write_bytes(base64.b64encode(os.urandom(32)))
+    tags = {"role": "db", "zones": "a,b=c"}
+    with Node.start("ann", cluster_key=key, membership=True) as ann, ann.watch_members(timeout=10) as watch:
+        next(watch)
+        with Node.start("bob", cluster_key=key, join=ann, tags=tags) as bob:
+            change = next(watch)
+            assert isinstance(change, MemberChange)
+            assert (change.member.name, change.member.tags) == ("bob", tags)
+            assert bob.info().encrypted
+    with pytest.raises(PeersterError, match="-membership=false"):
+        Node.start(join="127.0.0.1:1", membership=False)
