@@ -8,7 +8,7 @@ ARG BASE=docker.io/library/node:22-slim
 FROM $BASE
 
 COPY LICENSE dist/peerster* dist/page.html dist/THIRD-PARTY-NOTICES.txt /opt/peerster/
-# Use Node.js here because some base images have no shell. New volumes inherit the directory's owner, `nobody` (65534).
+# Use Node.js here because some base images have no shell. New volumes inherit the directory's owner, user 65534.
 RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin/peerster'); for (const path of ['/data', '/data/tls', '/keys']) { fs.mkdirSync(path); fs.chownSync(path, 65534, 65534) }"]
 
 # Flags override these variables. PEERSTER_TLS configures client commands, for example

@@ -75,7 +75,10 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
       const { stamp, echo, referrals, ...fields } = omitKind(packet);
       return {
         ...empty,
-        handshake: { ...omitDefaults({ ...fields, stamp: BigInt(stamp), echo: BigInt(echo) }), referrals: [...referrals] },
+        handshake: {
+          ...omitDefaults({ ...fields, stamp: BigInt(stamp), echo: BigInt(echo) }),
+          referrals: [...referrals],
+        },
       };
     }
     case 'routeAck':
