@@ -152,6 +152,21 @@ def test_downloads_do_not_modify_the_project_directory(pytester: pytest.Pytester
     pytester.runpytest_inprocess().assert_outcomes(passed=1)
 
 
+def test_network_fixtures_start_a_self_organizing_cluster(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        import asyncio
+
+        def test_sync(peerster_network):
+            network = peerster_network(nodes=3, join="n1")
+            network.await_converged()
+            assert len(network["n3"].members(state="alive")) == 3
+
+        def test_asyncio(peerster_aio_network):
+            asyncio.run(peerster_aio_network(nodes=3, join="n1"))
+    """)
+    pytester.runpytest_inprocess().assert_outcomes(passed=2)
+
+
 def test_asyncio_fixtures_start_report_and_stop_nodes_and_networks(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import asyncio, os

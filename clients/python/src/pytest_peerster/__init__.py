@@ -164,7 +164,7 @@ def peerster_network(
     """
     from peerster import Network
 
-    def start(topology: str | Sequence[tuple[str, str]] = "line", **options: Any) -> Network:
+    def start(topology: str | Sequence[tuple[str, str]] | None = None, **options: Any) -> Network:
         return _peerster_track(Network.start(topology=topology, **_peerster_network_options(**options)))
 
     return start
@@ -201,7 +201,7 @@ def peerster_aio_network(
     """
     from peerster import Network, aio
 
-    async def start(topology: str | Sequence[tuple[str, str]] = "line", **options: Any) -> aio.Network:
+    async def start(topology: str | Sequence[tuple[str, str]] | None = None, **options: Any) -> aio.Network:
         network = await aio.Network.start(topology=topology, **_peerster_network_options(**options))
         _peerster_track(Network(network.address, network.name, process=network.process)).seed = network.seed
         network.default_timeout = _DEFAULT_TIMEOUT_SECONDS
