@@ -13,6 +13,8 @@ import { createFile } from './storage/partial-files.js';
 
 /** Matches the base64 encoding of 32 bytes. */
 const KEY_PATTERN = /^[A-Za-z0-9+/]{43}=$/;
+/** Number of characters in a key. */
+const KEY_LENGTH = 44;
 /** Maximum size of the file. The limit catches a wrong path before the node reads a large file into memory. */
 const MAX_FILE_BYTES = 65_536;
 /** Interval between checks for changes. File system notifications would miss renames and replaced symbolic links. */
@@ -89,6 +91,10 @@ export class ClusterKeyFile {
     } catch (error) {
       if (error instanceof PeersterError) throw error;
       const { code = '', message } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT' && KEY_PATTERN.test(path.slice(-KEY_LENGTH)))
+        throw invalidSetting(
+          'the cluster key must be the path of a key file, not the key itself; store the key in a file with mode 0600',
+        );
       const advice =
         code === 'ENOENT'
           ? 'copy the file from another member, or run "peerster cluster-key create" for a new cluster'

@@ -77,6 +77,11 @@ describe('ClusterKeyFile', () => {
     expect(poll()).toEqual([[NEW]]);
   });
 
+  test('does not quote a key that was given instead of a path', () => {
+    const path = join(newDirectory(), Buffer.from(OLD).toString('base64'));
+    expect(() => watch(path)).toThrow(/^the cluster key must be the path of a key file[^=]*$/);
+  });
+
   test('warns if other users can read the file', () => {
     const path = write(join(newDirectory(), 'key'), OLD);
     chmodSync(path, 0o644);

@@ -227,7 +227,7 @@ export function joinRefusedError(
   if (reason === 'name-in-use')
     return new PeersterError(
       'NAME_IN_USE',
-      `the name "${escapeName(name)}" is already in use by a running member of the cluster (see ${other}); give this node a unique -name, or stop the other node first`,
+      `the name "${escapeName(name)}" is already in use by a running member of the cluster (reported by ${other}); give this node a unique -name, or stop the other node first`,
       { address },
     );
   return new PeersterError(

@@ -4,6 +4,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { formatAddress } from '../../../core/protocol/address.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
 import { type Address, canonicalHost, invalidAddress, isLoopback, isUnspecified, parseAddress } from './address.js';
 import type { AddressBook, UdpPeer } from './address-book.js';
 import { listInterfaces } from './interfaces.js';
@@ -26,7 +27,10 @@ export async function resolveHosts(address: Address, bound: Address, signal?: Ab
   const [first, ...others] = new Set(result.hosts);
   if (first !== undefined) return [first, ...others];
   const reason = result.hosts === undefined ? result.code : 'ENODATA';
-  throw invalidAddress(formatAddress(address), `cannot resolve host ${address.host} (${reason})`);
+  // The message does not call the address invalid, because DNS may only be unavailable.
+  throw new PeersterError('INVALID_ADDRESS', `cannot resolve host ${address.host} (${reason})`, {
+    address: formatAddress(address),
+  });
 }
 
 /**
