@@ -105,6 +105,8 @@ const NETWORK_SUBCOMMANDS = ['up', 'serve', 'partition', 'heal', 'crash', 'resta
 
 /** Formats the error line for an unknown command, suggesting a similar command name if there is one. */
 export function formatUnknownCommand(name: string): string {
+  if (name === 'leave')
+    return 'peerster: unknown command "leave"; a node leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n';
   const names = COMMANDS.map(([command]) => command);
   const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);
   return `peerster: unknown command "${name}"; ${suggestion === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${suggestion}"?`}\n`;

@@ -44,6 +44,10 @@ describe('peerster', () => {
     ['mesages', 'peerster: unknown command "mesages"; did you mean "messages"?\n'],
     ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
     ['partition', 'peerster: unknown command "partition"; did you mean "network partition"?\n'],
+    [
+      'leave',
+      'peerster: unknown command "leave"; a node leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n',
+    ],
     ['constructor', 'peerster: unknown command "constructor"; run "peerster help" for a list of commands\n'],
   ])('peerster reports the unknown command %s in one line and exits with status 2', async (word, line) => {
     const { status, io } = await run(word);

@@ -55,6 +55,16 @@ describe('membership commands', () => {
     );
   });
 
+  test('members notes that the node has not reached a seed', async () => {
+    await outputOf('network crash n1 n2');
+    await outputOf('network restart n2');
+    expect(await run('members --node n2')).toEqual([
+      0,
+      expect.stringMatching(/^n2 \*/m),
+      expect.stringContaining('has not reached a seed'),
+    ]);
+  });
+
   test('members --watch prints the change that makes a member stop matching the filter', async () => {
     const [text, json] = [createIo(), createIo()];
     const command = 'members --node n1 --watch --state alive --tag role=db'.split(' ');

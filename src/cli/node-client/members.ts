@@ -74,6 +74,9 @@ async function printMembers(node: Node, filter: MemberFilter, { json }: MembersF
   const members = await node.members(filter);
   if (json) io.out(members.map((member) => formatJsonMessage(Member, member)).join(''));
   else await printMemberTable(members, io);
+  // Without this note, a node that has not joined looks like a healthy cluster with one member.
+  if (members.every(({ local }) => local) && (await node.info()).membership?.joined === false)
+    io.err('peerster members: this node has not reached a seed yet; see its log for the reason\n');
 }
 
 function printMemberTable(members: readonly Member[], io: Io): Promise<void> {
@@ -121,8 +124,9 @@ async function printChanges(node: Node, filter: MemberFilter, flags: MembersFlag
 
 /** Formats a change as one line, for example `12:00:01.500  bob  failed (unreachable)  10.0.0.7:5000  role=worker`. */
 function formatChange({ member, reason, time }: MemberChange & { readonly member: Member }): string {
-  const state = `${enumToString(MemberState, member.state)} (${enumToString(MemberChangeReason, reason)})`;
-  const cells = [formatTimeOfDay(time), member.name, state, member.address, formatTags(member.tags)];
+  const [state, cause] = [enumToString(MemberState, member.state), enumToString(MemberChangeReason, reason)];
+  const change = state === cause ? state : `${state} (${cause})`;
+  const cells = [formatTimeOfDay(time), member.name, change, member.address, formatTags(member.tags)];
   return `${cells.map((cell) => escapeName(cell)).join('  ')}\n`;
 }
 
