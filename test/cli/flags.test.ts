@@ -360,6 +360,11 @@ describe('the cluster flags of peerster node', () => {
     expect(parseNode(flags)).toMatchObject({ cluster, membership, strategy });
   });
 
+  test('omits status lines only with membership and without -output', () => {
+    const flags = ['-join=a:1', '-join=a:1 -output=text', '-cluster=red -peers=b:1', ''];
+    expect(flags.map((each) => parseNode(each).printsStatus)).toEqual([false, true, true, true]);
+  });
+
   test('collects repeated seeds and tags from flags and variables', () => {
     const expected = { join: ['a:1', 'b:1', 'c:1'], tags: { roles: 'x,y', url: 'a=b' } };
     expect(parseNode('-join=a:1,b:1 -join=c:1 -tag=roles=x,y -tag=url=a=b')).toMatchObject(expected);

@@ -144,7 +144,7 @@ class NodeRunner {
     try {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.
       failed.throwIfAborted();
-      writeEvents(node, options.output, outputs.lineWriter);
+      writeEvents(node, options, outputs.lineWriter);
       node.onEvent(loggedEventKinds(outputs.logger), createEventLogger(outputs.logger));
       if (options.metrics !== undefined) {
         // Imported on demand because the module is large.
@@ -332,11 +332,12 @@ interface Outputs {
 }
 
 /** Subscribes to a node's events and writes them in the format selected by -output. */
-function writeEvents(node: UdpNode, output: NodeOutputFormat, writer: LineWriter): void {
+function writeEvents(node: UdpNode, { output, printsStatus }: NodeArguments, writer: LineWriter): void {
   if (output === 'none') return;
   if (output === 'text') {
     const formatter = new LineFormatter(() => node.query((core) => core.neighbors));
-    node.onEvent(PRINTED_EVENT_KINDS, (event) => writer.write(formatter.format(event)));
+    const kinds = [...PRINTED_EVENT_KINDS].filter((kind) => printsStatus || (kind !== 'status' && kind !== 'in-sync'));
+    node.onEvent(new Set(kinds), (event) => writer.write(formatter.format(event)));
     return;
   }
   const { name } = node.info;

@@ -225,9 +225,8 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'output',
       placeholder: 'FORMAT',
-      defaultValue: 'text',
       description:
-        "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none",
+        "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none (default: text; with membership, text without the periodic status lines)",
     },
     {
       name: 'log-level',
@@ -327,6 +326,8 @@ export interface NodeArguments
   readonly ready: boolean;
   /** Format of the events on standard output. */
   readonly output: NodeOutputFormat;
+  /** Whether to print the periodic status exchanges, which would hide a cluster member's messages and warnings. */
+  readonly printsStatus: boolean;
   readonly level: LogLevel;
   /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
   readonly logsStartup: boolean;
@@ -343,7 +344,8 @@ export type NodeOutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 /** Converts the parsed flags to node options. Throws UsageError if a value is invalid or flags conflict. */
 export function parseNodeArguments(values: FlagValues): NodeArguments {
-  const output = parseChoice('output', OUTPUT_FORMATS, values);
+  const hasOutput = values.get('output') !== undefined;
+  const output = hasOutput ? parseChoice('output', OUTPUT_FORMATS, values) : 'text';
   const metrics = values.get('metrics') ?? '';
   const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
   checkStorageFlags(values);
@@ -390,6 +392,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     verbose: values.isEnabled('v'),
     ready: values.isEnabled('ready'),
     output,
+    printsStatus: hasOutput || !membership,
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
     format:

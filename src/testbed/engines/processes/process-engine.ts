@@ -125,6 +125,7 @@ export function buildNodeFlags(
     `-seed=${seed}`,
     `-set=${formatChangedSettings(requested)}`,
     '-ready',
+    '-output=text', // Print the same lines as on the other engines, even with membership.
     `-strategy=${strategy.name}`,
     ...(cluster === undefined ? [] : [`-cluster=${cluster}`, ...buildMembershipFlags(init)]),
     ...(clusterKey === undefined ? [] : [`-cluster-key=${clusterKey}`]),
