@@ -27,12 +27,7 @@ export const NODE = [
     'for (const peer of entry.peers) {',
   ],
   ['await-returns-before-sync', 'control/change-notifier.ts', 'await awaitMessagesSaved(control);', ''],
-  [
-    'forgery-logging-is-not-throttled',
-    'logging/event-logger.ts',
-    'isPowerOfTwo(++counts[event.kind])',
-    '++counts[event.kind] > 0',
-  ],
+  ['forgery-logging-is-not-throttled', 'logging/event-logger.ts', 'return throttle.allows(kind);', 'return true;'],
   [
     'restored-backup-is-not-detected',
     'storage/log/read-log.ts',

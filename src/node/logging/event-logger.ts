@@ -30,6 +30,12 @@ export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
 /** Returns an event listener that logs the event kinds from `loggedEventKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
   const counts = { collision: 0, 'name-conflict': 0, undelivered: 0 };
+  const throttle = new LogThrottle(Object.keys(counts).length, now);
+  /** Counts an occurrence, and returns whether to log it. Each log entry reports the total so far. */
+  const countAndAllow = (kind: keyof typeof counts): boolean => {
+    counts[kind]++;
+    return throttle.allows(kind);
+  };
   const signatureWarnings = new LogThrottle(MAX_LOGGED_ORIGINS, now);
   // Each reason has its own limit, so that the expected gaps of a join cannot hide the loss of messages.
   const gapWarnings = {
@@ -52,14 +58,12 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
     else if (event.kind === 'route-repair') {
       const { destination, step } = event;
       if (step !== 'undelivered') logger.log('debug', 'route repair', { destination, step });
-      else if (isPowerOfTwo(++counts.undelivered))
+      else if (countAndAllow('undelivered'))
         logger.log('warn', 'gave up on a private message: the destination did not acknowledge it', {
           destination,
           count: counts.undelivered,
         });
-    }
-    // Log only the 1st, 2nd, 4th, 8th, … occurrence so that the sender cannot flood the log.
-    else if ((event.kind === 'collision' || event.kind === 'name-conflict') && isPowerOfTwo(++counts[event.kind]))
+    } else if ((event.kind === 'collision' || event.kind === 'name-conflict') && countAndAllow(event.kind))
       logger.log(
         event.kind === 'collision' ? 'error' : 'warn',
         WARNINGS[event.kind],
@@ -112,8 +116,4 @@ function rumorFields({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-co
 
 function dropFields({ reason, from, bytes }: NodeEvent & { kind: 'dropped' }): LogFields {
   return { reason, peer: formatAddress(from), bytes };
-}
-
-function isPowerOfTwo(n: number): boolean {
-  return (n & (n - 1)) === 0;
 }

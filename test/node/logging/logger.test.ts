@@ -47,22 +47,23 @@ describe('Logger', () => {
     expect(more).toEqual([]);
   });
 
-  test('Logger logs rumor ID collisions as errors with exponential backoff and omits the message text', async () => {
+  test('Logger logs rumor ID collisions as errors once per minute, with their total, and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
       expect(loggedEventKinds(logger)).toEqual(
         new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair', 'gap']),
       );
-      const listener = createEventLogger(logger);
+      let now = 0;
+      const listener = createEventLogger(logger, () => now);
       const from = { host: '127.0.0.1', port: 5000 };
-      for (let i = 0; i < 1_000; i++) listener({ kind: 'collision', rumor: rumor('bob', 3, 'secret'), from });
+      for (; now < 100_000; now += 100) listener({ kind: 'collision', rumor: rumor('bob', 3, 'secret'), from });
     });
-    expect(lines).toHaveLength(10);
-    expect(JSON.parse(lines[9] as string)).toMatchObject({
+    expect(lines).toHaveLength(2);
+    expect(JSON.parse(lines[1] as string)).toMatchObject({
       level: 'error',
       origin: 'bob',
       id: 3,
       peer: '127.0.0.1:5000',
-      count: 512,
+      count: 601,
     });
     expect(lines.join('')).not.toContain('secret');
   });
