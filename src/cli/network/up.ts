@@ -29,7 +29,7 @@ import { chooseDefaultSeed } from '../../testbed/runner/default-seed.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
-import { resolveClusterKeys } from '../../testbed/scenario/membership.js';
+import { resolveClusterConfig } from '../../testbed/scenario/membership.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { defaultEngineFor, type ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../testbed/scenario/scenario.js';
@@ -127,7 +127,7 @@ async function openDemoNetwork(
     {
       ...EMPTY_SCENARIO,
       ...given,
-      ...resolveClusterKeys(flags),
+      ...resolveClusterConfig(flags),
       engine,
       nodes,
       topology: flags.join ? [] : pairs,

@@ -123,7 +123,7 @@ export class MembershipMonitor implements NetworkObserver {
     totals.changes[event.reason] = (totals.changes[event.reason] ?? 0) + 1;
     const view = this.viewOf(node);
     if (event.member.state === 'alive') view.add(member);
-    else if (view.delete(member)) this.judge(at, node, member, event.member.state === 'failed');
+    else if (view.delete(member)) this.classifyReport(at, node, member, event.member.state === 'failed');
     this.updateOutage(at, node, member);
   }
 
@@ -171,7 +171,7 @@ export class MembershipMonitor implements NetworkObserver {
   }
 
   /** Counts a node's report that a member is no longer alive as a detection, a false failure or neither. */
-  private judge(at: number, node: number, member: number, hasFailed: boolean): void {
+  private classifyReport(at: number, node: number, member: number, hasFailed: boolean): void {
     const { totals } = this;
     const since = this.outagesOf(node).get(member);
     if (since !== undefined) {

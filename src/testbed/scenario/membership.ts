@@ -22,7 +22,7 @@ export function isSelfOrganizing({ membership }: { readonly membership?: Network
 }
 
 /** The keys of a network file, or the corresponding fields of a request, that put the nodes in a cluster. */
-interface ClusterKeys {
+interface ClusterConfig {
   readonly cluster?: string | undefined;
   readonly join?: readonly string[] | undefined;
   readonly membership?: boolean | undefined;
@@ -31,7 +31,7 @@ interface ClusterKeys {
 }
 
 /** Returns an error message if the keys contradict each other, or undefined otherwise. */
-export function findClusterKeyConflict({ join = [], membership, tags = {} }: ClusterKeys): string | undefined {
+export function findClusterConfigConflict({ join = [], membership, tags = {} }: ClusterConfig): string | undefined {
   if (join.length > 0) return membership === false ? '"join" requires membership; remove one of the keys' : undefined;
   if (membership === true || Object.keys(tags).length === 0) return undefined;
   return `tags require membership; ${ENABLE_MEMBERSHIP}`;
@@ -40,7 +40,7 @@ export function findClusterKeyConflict({ join = [], membership, tags = {} }: Clu
 export const ENABLE_MEMBERSHIP = 'set "join" to the names of the seeds, or set "membership: true" for a fixed topology';
 
 /** Applies the implications: `join` enables membership, and membership and encryption need a cluster. */
-export function resolveClusterKeys({ cluster, join = [], membership, tags, encrypted = false }: ClusterKeys) {
+export function resolveClusterConfig({ cluster, join = [], membership, tags, encrypted = false }: ClusterConfig) {
   const hasMembership = join.length > 0 || membership === true;
   return {
     cluster: cluster ?? (hasMembership || encrypted ? DEFAULT_CLUSTER : undefined),

@@ -17,7 +17,7 @@ import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scena
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
-import { findClusterKeyConflict, resolveClusterKeys } from '../../scenario/membership.js';
+import { findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
 import {
   ENGINE_BY_INTERFACE,
   type ExternalProgram,
@@ -413,9 +413,9 @@ function readCluster({ cluster }: CreateNetworkRequest): string | undefined {
 function readClusterKeys(request: CreateNetworkRequest): Pick<Scenario, 'cluster' | 'membership' | 'encrypted'> {
   const { join, membership, tags, encrypted } = request;
   const keys = { cluster: readCluster(request), join, membership: membership || undefined, tags, encrypted };
-  const conflict = findClusterKeyConflict(keys);
+  const conflict = findClusterConfigConflict(keys);
   if (conflict !== undefined) throw invalidSetting(conflict);
-  return resolveClusterKeys(keys);
+  return resolveClusterConfig(keys);
 }
 
 function readSeed(requested: bigint | undefined): number | undefined {

@@ -7,7 +7,7 @@ import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
 import { catchError } from '../../checks/problem.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
-import { findClusterKeyConflict, resolveClusterKeys } from '../../membership.js';
+import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
 import { withDefaultCourseCommands } from '../../programs/commands.js';
 import {
   DEFAULT_PROGRAM,
@@ -507,7 +507,7 @@ const fields = record('a network definition', {
 /**
  * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
  */
-export const network: YamlSchema<Scenario> = transform(checked(fields, findClusterKeyConflict), toScenario);
+export const network: YamlSchema<Scenario> = transform(checked(fields, findClusterConfigConflict), toScenario);
 
 /** Converts the parsed keys into a scenario, using default values for omitted keys. */
 function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {
@@ -530,7 +530,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
     ...(given as Partial<Scenario>),
-    ...resolveClusterKeys({ cluster: given.cluster, join, membership, tags, encrypted }),
+    ...resolveClusterConfig({ cluster: given.cluster, join, membership, tags, encrypted }),
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
     topology: graph?.topology ?? [],
