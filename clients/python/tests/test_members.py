@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-import os
+import secrets
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -58,7 +58,7 @@ def test_member_watch_names_the_flag_if_membership_is_disabled(alice: Node) -> N
 def test_start_passes_the_cluster_options_to_the_node(tmp_path: Path) -> None:
     key = tmp_path / "cluster.key"
     key.touch(mode=0o600)
-    key.write_bytes(base64.b64encode(os.urandom(32)))
+    key.write_bytes(base64.b64encode(secrets.token_bytes(32)))
     tags = {"role": "db", "zones": "a,b=c"}
     with Node.start("ann", cluster_key=key, membership=True) as ann, ann.watch_members(timeout=10) as watch:
         next(watch)
