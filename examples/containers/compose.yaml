@@ -23,9 +23,8 @@ services:
     entrypoint:
       - node
       - -e
-      - "fs.existsSync('/keys/cluster.key') || child_process.spawnSync('peerster', ['cluster-key', 'create', '/keys/cluster.key'], { stdio: 'inherit' })"
+      - "fs.existsSync('/keys/cluster.key') || child_process.execFileSync('peerster', ['cluster-key', 'create', '/keys/cluster.key'], { stdio: 'inherit' })"
     healthcheck: { disable: true }
-    network_mode: none
     volumes: ["keys:/keys"]
   alice:
     <<: *node

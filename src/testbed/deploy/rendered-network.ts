@@ -195,7 +195,7 @@ const CLUSTER_KEY_PATH = `${NODE_IMAGE.keys}/${CLUSTER_KEY_FILE}`;
 const CREATE_KEY_COMMAND = [
   'node',
   '-e',
-  `fs.existsSync('${CLUSTER_KEY_PATH}') || child_process.spawnSync('peerster', ['cluster-key', 'create', '${CLUSTER_KEY_PATH}'], { stdio: 'inherit' })`,
+  `fs.existsSync('${CLUSTER_KEY_PATH}') || child_process.execFileSync('peerster', ['cluster-key', 'create', '${CLUSTER_KEY_PATH}'], { stdio: 'inherit' })`,
 ];
 
 /**
@@ -401,9 +401,10 @@ const KEY_VOLUME = 'keys';
 /** Name of the service that creates the cluster key. No node has this host name, because it contains an underscore. */
 const KEY_SERVICE = 'create_key';
 
+/** Returns the service that creates the key. It has no `network_mode: none`, with which podman-compose 1.0 fails. */
 function keyServiceConfig({ image }: PublishedOptions): object {
   const volumes = [`${KEY_VOLUME}:${NODE_IMAGE.keys}`];
-  return { image, entrypoint: CREATE_KEY_COMMAND, healthcheck: { disable: true }, network_mode: 'none', volumes };
+  return { image, entrypoint: CREATE_KEY_COMMAND, healthcheck: { disable: true }, volumes };
 }
 
 /** Returns the Compose configuration that all nodes share. */

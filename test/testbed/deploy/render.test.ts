@@ -324,6 +324,7 @@ describe('a self-organizing cluster', () => {
       renderCompose(cluster, OPTIONS),
     );
     expect(services).toMatchObject({ create_key: { volumes: ['keys:/keys'] }, n3: { depends_on: { create_key: {} } } });
+    expect(services).not.toHaveProperty('create_key.network_mode'); // podman-compose 1.0 cannot start such a service.
     expect(optionsOf(services['n3']?.command ?? []).join).toEqual(['n1:5000', 'n2:5000']);
     const [pod] = documentsOf(renderPodman(cluster, OPTIONS));
     expect(pod.spec).toMatchObject({ initContainers: [{ name: 'create-key' }] });
