@@ -146,6 +146,7 @@ export class Node {
     if (!simple && this.strategyFactory.isEager) this.dissemination = this.strategyFactory.create(this.parts);
     if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
     if (options.membership !== undefined) this.membership = this.createMembership(options.membership);
+    this.membership?.overlay.rejoin(options.storage?.restored.members ?? []);
   }
 
   get name(): string {

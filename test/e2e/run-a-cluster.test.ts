@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { createClusterKeyFile } from '../../src/node/cluster-key-file.js';
 import { findReadinessProblem } from '../../src/node/control/readiness.js';
-import { startNode, startUdpNode } from '../api/embedded-node/test-nodes.js';
+import { close, startNode, startUdpNode } from '../api/embedded-node/test-nodes.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -65,6 +65,21 @@ test('a node whose seeds do not resolve is not ready until Join reaches a member
   await expect(node.join([plain.info.gossipAddress])).rejects.toThrow('runs without membership');
   expect(await node.join([seed.info.gossipAddress])).toEqual([seed.info.gossipAddress]);
   expect(node.query(findReadinessProblem)).toBeUndefined();
+});
+
+test('a node with a data directory rejoins at a new address after its seed is gone', { timeout: 30_000 }, async () => {
+  const seed = await startUdpNode('seed', { cluster: 'default' });
+  const options = { join: [seed.info.gossipAddress], directories: { data: newDirectory() } };
+  const [ann, bob] = [await startUdpNode('ann', options), await startUdpNode('bob', { join: options.join })];
+  await expect.poll(() => ann.query(({ membership }) => membership?.count('alive')), POLL).toBe(3);
+  await ann.leave();
+  await Promise.all([ann.closed, close(seed)]);
+
+  const restarted = await startUdpNode('ann', options);
+  await expect
+    .poll(() => bob.query(({ membership }) => membership?.find('ann')), POLL)
+    .toMatchObject({ state: 'alive', address: restarted.info.gossipAddress });
+  expect(restarted.query(({ membership }) => membership?.hasJoined)).toBe(true);
 });
 
 test('an embedded node joins, updates its tags and leaves when it is closed', { timeout: 30_000 }, async () => {

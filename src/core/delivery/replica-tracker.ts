@@ -102,7 +102,7 @@ export class ReplicaTracker implements Timer {
   /** Records that the node named `holder` has stored the given messages. */
   onReceipt(ranges: readonly MessageRange[], holder: string, from: Peer): void {
     const { context, peers } = this.parts;
-    const isOutsider = this.trustedKeys?.has(holder) === false && !peers.isConfigured(from);
+    const isOutsider = this.trustedKeys?.has(holder) === false && !peers.isChosen(from);
     if (holder === context.name || isOutsider || peers.isUnvalidated(from)) return;
     for (const request of this.requests)
       if (ranges.some((range) => isSameRange(range, request.range))) this.confirm(request, holder, from);
@@ -147,7 +147,7 @@ export class ReplicaTracker implements Timer {
    * from a previous run, and show that the neighbor has other messages under this node's IDs.
    */
   private onCourseAcknowledgment(request: PendingRequest, { origin }: MessageRange, nextId: number, from: Peer): void {
-    const isOutsider = this.trustedKeys !== undefined && !this.parts.peers.isConfigured(from);
+    const isOutsider = this.trustedKeys !== undefined && !this.parts.peers.isChosen(from);
     if (isOutsider || nextId > this.node.nextId(origin)) request.confirmations.delete(from);
     else this.confirm(request, from.port, from);
   }

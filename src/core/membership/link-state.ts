@@ -47,15 +47,17 @@ export interface LinkState {
   update(changes: Partial<Pick<MemberRecord, 'address' | 'choosesNeighbors'>>): void;
 
   /**
-   * Returns whether a handshake must be refused because a reachable member with another epoch and another address has
-   * the joiner's name. Check only joiners that have never had a link. The table resolves all other conflicts.
+   * Returns the reachable member with another epoch and another address that has a joiner's name, if any. The handshake
+   * must then be refused. Check only joiners that have never had a link. The table resolves all other conflicts.
    */
-  isNameInUse(name: string, epoch: string, address: string): boolean;
+  findRival(name: string, epoch: string, address: string): MemberRecord | undefined;
   /**
-   * Reports that the node at `address` has refused this node's name. The overlay keeps retrying. If a refusal arrives
-   * one detection time after the first, the table emits `join-refused` and leaves.
+   * Reports that the node at `address` has refused this node's name. The overlay keeps retrying. If the refusals
+   * continue for long enough, the table emits `join-refused` and leaves.
+   *
+   * @param isFirsthand Whether the refusal has the flag `HandshakeFlag.firsthand`.
    */
-  onNameRefused(address: string): void;
+  onNameRefused(address: string, isFirsthand: boolean): void;
 }
 
 /** The overlay, as the member table uses it. */

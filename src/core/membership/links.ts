@@ -117,6 +117,14 @@ export class MemberLinks {
     this.context.outbox.send(keepalive(stamp, link.stamp, this.table.hash, type), link.peer);
   }
 
+  /**
+   * Called when the acceptance of a link has reached this node. The neighbor's timeout has been running since it sent
+   * the acceptance, so on a slow network the first keepalive cannot wait for the next round.
+   */
+  onAccepted(link: MemberLink, roundTrip: number): void {
+    if (roundTrip + this.context.settings.keepaliveInterval > this.probeDelay) this.send(link, KeepaliveType.plain);
+  }
+
   /** Extends all timeouts by the time for which this node did not run, and so could not receive keepalives. */
   excusePause(ms: number): void {
     for (const link of this.all) link.confirmedAt = Math.min(this.context.now, link.confirmedAt + ms);

@@ -53,6 +53,11 @@ const EXPIRY_INTERVAL_MS = 250;
  * record silence a member forever. This maximum grows, so the member can always publish a higher number.
  */
 const SEQUENCE_MARGIN = 2 ** 32;
+/**
+ * Number of detection times for which a joiner retries if no member with a link to the name's holder has refused it. A
+ * crashed holder stays reachable for up to one more `linkTimeout` for each member on the path that crashes too.
+ */
+const SECONDHAND_DETECTION_TIMES = 3;
 
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -179,16 +184,17 @@ export class MemberTable implements LinkState, Timer {
     if (isVisible) this.members.onUpdated(this.store.self);
   }
 
-  isNameInUse(name: string, epoch: string, address: string): boolean {
+  findRival(name: string, epoch: string, address: string): MemberRecord | undefined {
     const holder = this.members.holderOf(name);
-    if (holder === undefined || !holder.isLive) return false;
+    if (holder === undefined || !holder.isLive) return undefined;
     // Two running nodes cannot have one address, so a joiner at the holder's address is its successor.
-    return holder.record.epoch !== epoch && holder.record.address !== address;
+    return holder.record.epoch !== epoch && holder.record.address !== address ? holder.record : undefined;
   }
 
-  onNameRefused(address: string): void {
+  onNameRefused(address: string, isFirsthand: boolean): void {
     this.firstRefusalAt ??= this.context.now;
-    if (this.context.now - this.firstRefusalAt >= this.detectionTime) this.yieldName(address);
+    const timeout = this.detectionTime * (isFirsthand ? 1 : SECONDHAND_DETECTION_TIMES);
+    if (this.context.now - this.firstRefusalAt >= timeout) this.yieldName(address);
   }
 
   /** Publishes this node's departure. Does nothing if the node is already leaving. */

@@ -19,6 +19,9 @@ export interface MembershipOptions {
   readonly isSeed: boolean;
 }
 
+/** Maximum number of member addresses that a node stores for its next run. */
+const MAX_REJOIN_ADDRESSES = 16;
+
 /** One node's view of its cluster. Call the methods that change state as a step of the node, after `advanceTo`. */
 export class Membership {
   private readonly table: MemberTable;
@@ -76,6 +79,13 @@ export class Membership {
     this.overlay.setSeeds(addresses, isSeed);
   }
 
+  /** Returns the addresses of nearby members, through which the next run of this node can join if its seeds are gone. */
+  listRejoinAddresses(): readonly string[] {
+    if (!this.table.self.choosesNeighbors) return [];
+    const members = this.table.reachable.filter(({ choosesNeighbors }) => choosesNeighbors);
+    return members.slice(0, MAX_REJOIN_ADDRESSES).map(({ address }) => address);
+  }
+
   /** Contacts the nodes at these addresses now. `hasReached` reports the outcome. */
   join(addresses: readonly string[]): void {
     this.overlay.join(addresses);
@@ -86,7 +96,7 @@ export class Membership {
     return this.overlay.hasReached(address);
   }
 
-  /** Whether the node has reached a seed or is a seed itself. */
+  /** Whether the node has reached a seed, is a seed itself, or has rejoined the members of its previous run. */
   get hasJoined(): boolean {
     return this.overlay.hasJoined;
   }

@@ -65,6 +65,12 @@ export class NeighborSelection {
     this.seeds = new Map(shuffled.map((address) => [address, this.seeds.get(address) ?? this.identify(address)]));
   }
 
+  /** Adds the members that a previous run of this node knew to the lost members. */
+  restore(addresses: readonly string[]): void {
+    for (const address of addresses) this.remember(contactAt(address));
+    this.growAt = this.context.now + SEED_HEAD_START_MS;
+  }
+
   join(addresses: readonly string[]): void {
     const until = this.context.now + JOIN_DURATION_MS;
     for (const address of addresses)
@@ -113,6 +119,11 @@ export class NeighborSelection {
   /** Records that a handshake has ended in a link or in a refusal that other members would repeat. */
   onDecided({ contact }: Dial): void {
     this.redirects.delete(contact);
+  }
+
+  /** Dials the member that is said to have this node's name, because its own refusal proves that it is running. */
+  onNameRefused({ redirects }: Dial, [holder]: readonly string[]): void {
+    if (holder !== undefined && redirects === 0) this.dial(contactAt(holder), { redirects: 1, isUrgent: false });
   }
 
   onLinkUp(): void {
@@ -340,6 +351,9 @@ export class NeighborSelection {
 
 /** Interval between attempts to reach a seed or a lost member, in milliseconds. */
 const HEAL_INTERVAL_MS = 2_500;
+
+/** Time for which a restarted node dials only its seeds before it also dials the restored members, in milliseconds. */
+const SEED_HEAD_START_MS = 500;
 
 /** Time after which an address from `join` is dialed only as often as a lost member, in milliseconds. */
 const JOIN_DURATION_MS = 10_000;

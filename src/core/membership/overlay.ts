@@ -46,6 +46,9 @@ export interface OverlayHost {
   onLinked(peer: Peer): void;
 }
 
+/** The contents of the reply to a request. */
+type Decision = Pick<Handshake, 'type' | 'flags' | 'referrals'>;
+
 /** Maintains this node's links. */
 export class Overlay implements LinkStateListener, Timer {
   private readonly stamps: Stamps;
@@ -59,6 +62,8 @@ export class Overlay implements LinkStateListener, Timer {
   private readonly formerNeighbors = new Map<string, number>();
   private isJoined = false;
   private hasHadLink = false;
+  /** Whether a previous run of this node was a member. Any link then counts as reaching a seed. */
+  private isRejoining = false;
   private isLeaving = false;
   /** Time for which the timer is armed, in milliseconds. */
   private dueAt = Number.POSITIVE_INFINITY;
@@ -80,7 +85,7 @@ export class Overlay implements LinkStateListener, Timer {
   // Commands.
 
   get hasJoined(): boolean {
-    return (this.isJoined ||= this.selection.hasReachedSeed);
+    return (this.isJoined ||= (this.isRejoining && this.hasHadLink) || this.selection.hasReachedSeed);
   }
 
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
@@ -88,6 +93,13 @@ export class Overlay implements LinkStateListener, Timer {
     this.selection.setSeeds(addresses);
     this.selection.healNow();
     if (addresses.length > 0) this.startChoosing();
+  }
+
+  rejoin(addresses: readonly string[]): void {
+    if (addresses.length === 0) return;
+    this.selection.restore(addresses);
+    this.isRejoining = true;
+    this.startChoosing();
   }
 
   join(addresses: readonly string[]): void {
@@ -241,9 +253,7 @@ export class Overlay implements LinkStateListener, Timer {
       if (request.echo - offset < previous.echoedTick) return false;
       this.remove(previous, 'closed');
     }
-    const type = this.decide(request, from);
-    const referrals = type === HandshakeType.redirect ? this.selection.suggestMembers() : [];
-    const flags = this.host.peers.isConfigured(from) ? HandshakeFlag.fixed : 0;
+    const { type, flags, referrals } = this.refuseName(request) ?? this.decide(request, from);
     this.context.outbox.send(
       this.introduce(type, offset + this.stamps.tick, request.stamp, { flags, referrals }),
       from,
@@ -254,21 +264,39 @@ export class Overlay implements LinkStateListener, Timer {
     return true;
   }
 
-  /** Returns the type of the reply to a request. */
-  private decide({ name, epoch, address, flags }: Handshake, from: Peer): number {
+  /**
+   * Returns the refusal for a joiner whose name is in use. A node without a link to the name's holder cannot be sure
+   * that the holder is still running, and refers the joiner to the holder.
+   */
+  private refuseName({ name, epoch, address, flags }: Handshake): Decision | undefined {
+    const { links, table } = this;
+    if ((flags & HandshakeFlag.joining) === 0 || links.findByEpoch(epoch) !== undefined) return undefined;
+    const rival = table.findRival(name, epoch, address);
+    if (rival === undefined) return undefined;
+    const type = HandshakeType.nameInUse;
+    if (rival.epoch === table.self.epoch || links.findByEpoch(rival.epoch) !== undefined)
+      return { type, flags: HandshakeFlag.firsthand, referrals: [] };
+    return { type, flags: 0, referrals: rival.choosesNeighbors ? [rival.address] : [] };
+  }
+
+  /** Accepts or redirects a request. */
+  private decide(request: Handshake, from: Peer): Decision {
+    const flags = this.host.peers.isConfigured(from) ? HandshakeFlag.fixed : 0;
+    return this.hasRoomFor(request, from)
+      ? { type: HandshakeType.accept, flags, referrals: [] }
+      : { type: HandshakeType.redirect, flags, referrals: this.selection.suggestMembers() };
+  }
+
+  private hasRoomFor({ epoch, flags }: Handshake, from: Peer): boolean {
     const { links, table, context } = this;
-    if (epoch === table.self.epoch || links.findByEpoch(epoch) !== undefined) return HandshakeType.accept;
-    if ((flags & HandshakeFlag.joining) !== 0 && table.isNameInUse(name, epoch, address))
-      return HandshakeType.nameInUse;
+    if (epoch === table.self.epoch || links.findByEpoch(epoch) !== undefined) return true;
     if (links.count >= LIMITS.memberLinks) {
       context.outbox.onLimit?.('memberLinks');
-      return HandshakeType.redirect;
+      return false;
     }
     const isNeeded =
       (flags & (HandshakeFlag.fixed | HandshakeFlag.essential)) !== 0 || this.host.peers.isConfigured(from);
-    return isNeeded || links.healthyCount < context.settings.maxNeighbors
-      ? HandshakeType.accept
-      : HandshakeType.redirect;
+    return isNeeded || links.healthyCount < context.settings.maxNeighbors;
   }
 
   /** Processes the reply that ends one of this node's handshakes. */
@@ -288,11 +316,15 @@ export class Overlay implements LinkStateListener, Timer {
     if (type === HandshakeType.redirect && (dial.flags & (HandshakeFlag.fixed | HandshakeFlag.essential)) === 0)
       this.selection.onRedirected(dial, reply.referrals);
     else if (epoch !== this.table.self.epoch) this.selection.onDecided(dial);
-    if (type === HandshakeType.accept && epoch !== this.table.self.epoch)
+    if (type === HandshakeType.accept && epoch !== this.table.self.epoch) {
       this.establish({ ...reply, flags: reply.flags | dial.flags }, peer, offset);
+      this.links.onAccepted(this.links.find(peer) as MemberLink, this.stamps.ageOf(reply.echo, offset));
+    }
     this.dialer.end(dial);
     this.isJoined = this.hasJoined;
-    if (type === HandshakeType.nameInUse && !this.hasHadLink) this.table.onNameRefused(contact.address);
+    if (type !== HandshakeType.nameInUse || this.hasHadLink) return;
+    this.selection.onNameRefused(dial, reply.referrals);
+    this.table.onNameRefused(contact.address, (reply.flags & HandshakeFlag.firsthand) !== 0);
   }
 
   introduce(type: number, stamp: number, echo: number, details: Partial<Handshake> & { flags: number }): Handshake {

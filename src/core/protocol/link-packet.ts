@@ -21,6 +21,8 @@ export const HandshakeFlag = {
   essential: 2,
   /** The sender has never had a link. */
   joining: 4,
+  /** In a refusal: the sender has the name itself, or has a link to the member that has the name. */
+  firsthand: 8,
 } as const;
 
 /** One step of opening a link. A hello, a challenge and a `disabled` reply have only a type and the two stamps. */
@@ -37,7 +39,7 @@ export interface Handshake {
   readonly address: string;
   readonly capabilities: number;
   readonly flags: number;
-  /** Addresses of other members, in a redirect. */
+  /** Addresses of other members in a redirect, or the address of the member that has the name in a refusal. */
   readonly referrals: readonly string[];
 }
 

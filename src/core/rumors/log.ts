@@ -323,6 +323,8 @@ export interface RestoredState {
   readonly origins: readonly RestoredOrigin[];
   /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
+  /** The addresses that `Membership.listRejoinAddresses` returned in the previous run. */
+  readonly members?: readonly string[];
   /**
    * This node's next unused ID, if it is recorded outside the log. The log may end at a lower ID, for example if it was
    * restored from an old backup.

@@ -67,6 +67,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     entries,
     origins,
     peers: peerStore.peersOf('learnt').map(peerOf),
+    members: peerStore.members,
     nextOwnId: progress?.nextOwnId,
     lastOwnOrigin: store.metadata.get(LAST_OWN_ORIGIN_KEY),
     losses: losses as DataLossScope | undefined,

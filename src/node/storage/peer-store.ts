@@ -11,6 +11,8 @@ import type { StorageHost } from './storage-host.js';
 
 const PEER_PREFIX = 'peer/';
 const ORIGIN_PREFIX = 'origin/';
+/** Metadata key of the JSON array of member addresses through which the node can rejoin its cluster. */
+const MEMBERS_KEY = 'members';
 /** Metadata key that records which rumors the log has lost: only this node's own rumors, or rumors from any origin. */
 export const DATA_LOSS_SCOPE_KEY = 'losses';
 
@@ -51,8 +53,8 @@ export class PeerStore {
   /**
    * @param given The peers that the user passed at startup, exactly as written. They are not stored as configured
    *   peers, because the user may omit them at the next start.
-   * @param forgetPeers Whether to discard the peers and next hops of earlier runs, because their addresses may now
-   *   belong to other nodes.
+   * @param forgetPeers Whether to discard the peers, members and next hops of earlier runs, because their addresses may
+   *   now belong to other nodes.
    */
   constructor(
     private readonly store: Pick<LogStore, 'metadata' | 'setMetadata'>,
@@ -66,7 +68,14 @@ export class PeerStore {
         this.origins.set(key.slice(ORIGIN_PREFIX.length), parseOrigin(value, forgetPeers));
     }
     this.peers = peers;
-    if (forgetPeers) this.recordPeers(new Map());
+    if (!forgetPeers) return;
+    this.recordPeers(new Map());
+    store.setMetadata(MEMBERS_KEY, undefined);
+  }
+
+  /** The stored addresses of cluster members. */
+  get members(): readonly string[] {
+    return JSON.parse(this.store.metadata.get(MEMBERS_KEY) ?? '[]') as string[];
   }
 
   /**
@@ -98,6 +107,9 @@ export class PeerStore {
    */
   record(node: Node, names: PeerNames, isLast: boolean): void {
     this.recordPeers(this.listKnownPeers(node, names));
+    // An isolated node keeps the members that it knew last.
+    const members = node.membership?.listRejoinAddresses() ?? [];
+    if (members.length > 0) this.store.setMetadata(MEMBERS_KEY, JSON.stringify([...members].sort()));
     this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.losses);
     const isKeyStored = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
     for (const origin of node.listOriginsBeyondLog(isKeyStored))

@@ -265,14 +265,14 @@ describe('names', () => {
     const [a, b] = network.chain('a', 'b');
     const epoch = network.drawEpoch();
     expect([
-      a.table.isNameInUse('a', epoch, 'elsewhere'),
-      a.table.isNameInUse('b', epoch, 'elsewhere'),
-      a.table.isNameInUse('b', epoch, b.host),
-      a.table.isNameInUse('b', b.table.self.epoch, 'elsewhere'),
-    ]).toEqual([true, true, false, false]);
+      a.table.findRival('a', epoch, 'elsewhere'),
+      a.table.findRival('b', epoch, 'elsewhere'),
+      a.table.findRival('b', epoch, b.host),
+      a.table.findRival('b', b.table.self.epoch, 'elsewhere'),
+    ]).toEqual([a.table.self, b.table.self, undefined, undefined]);
     network.crash(b);
     network.run(100);
-    expect(a.table.isNameInUse('b', epoch, 'elsewhere')).toBe(false);
+    expect(a.table.findRival('b', epoch, 'elsewhere')).toBeUndefined();
   });
 
   test('gives up a refused name only after one detection time', () => {
@@ -280,11 +280,11 @@ describe('names', () => {
     const joiner = network.add('a');
     for (const wait of [0, 3_400]) {
       network.run(wait);
-      joiner.table.onNameRefused('seed');
+      joiner.table.onNameRefused('seed', true);
     }
     expect(takeChanges(joiner)).toEqual([]);
     network.run(100);
-    joiner.table.onNameRefused('seed');
+    joiner.table.onNameRefused('seed', true);
     expect([takeChanges(joiner), joiner.table.hasLeft]).toEqual([
       ['a name-conflict', 'join-refused name-in-use'],
       true,

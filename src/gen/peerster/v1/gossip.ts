@@ -872,13 +872,16 @@ export interface Handshake {
     | number
     | undefined;
   /**
-   * A bit set: 1 if the recipient is a configured peer of the sender, 2 if the sender must not be redirected, and 4 if
-   * the sender has never had a link.
+   * A bit set: 1 if the recipient is a configured peer of the sender, 2 if the sender must not be redirected, 4 if the
+   * sender has never had a link, and 8 if the sender of a refusal has the name or a link to the member that has it.
    */
   flags?:
     | number
     | undefined;
-  /** In a redirect, the addresses of up to three other members. */
+  /**
+   * In a redirect, the addresses of up to three other members. In a refusal, the address of the member that has the
+   * name, if the joiner may dial it.
+   */
   referrals: string[];
 }
 
