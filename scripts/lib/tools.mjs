@@ -20,6 +20,7 @@ const TOOLS = {
     probe: ['python3', '-c', 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 10))'],
     packages: 'python3 python3-venv',
   },
+  serf: { name: 'Serf', probe: ['serf', 'version'], packages: 'serf' },
   unshare: {
     name: 'unshare with permission to create user namespaces',
     probe: UNSHARE,

@@ -44,6 +44,14 @@ const CHECKS = {
     usage: '[--seeds=N | --seed=N] [--encryption=both|on|off] [--jobs=N] [SCENARIO]...',
     script: 'scripts/verify/membership.mjs',
   },
+  'real-clusters': {
+    summary:
+      'Checks failure detection, key rotation and idle traffic with 12 real processes, and a chain of five hosts.',
+    duration: '5 minutes',
+    requires: 'Linux with user namespaces, iproute2',
+    usage: '[--runs=1] [failure] [rotation] [idle] [chain]',
+    script: 'scripts/verify/real-clusters/main.mjs',
+  },
   engines: {
     summary: 'Checks that 200 random sequences of API calls have the same outcomes on three engines, or replays one.',
     duration: 'minutes',
@@ -176,6 +184,13 @@ const FIGURES = {
     summary: 'Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.',
     duration: 'minutes',
     script: 'studies/measure.mjs studies/theory/main.ts',
+  },
+  serf: {
+    summary: 'Compares failure detection, idle traffic and memory use with Serf, and updates docs/studies/serf.md.',
+    duration: '10 minutes',
+    requires: 'Linux with user namespaces, iproute2, Serf',
+    usage: '[--runs=5]',
+    script: 'scripts/verify/real-clusters/compare.mjs',
   },
   studies: {
     summary: 'Runs the parameter studies, and writes the pages in docs/studies and their figures.',

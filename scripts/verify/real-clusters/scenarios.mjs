@@ -1,0 +1,156 @@
+// The scenarios that main.mjs checks and compare.mjs measures. run-scenario.mjs runs this file in new namespaces.
+//
+//   scenarios.mjs SCENARIO peerster|serf [FLAG]...    prints the scenario's figures as JSON
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { countUnknownMembers, createKey, PeersterMember, startCluster, startMembers, waitFor } from './cluster.mjs';
+
+const LOOPBACK_HOSTS = Array.from({ length: 12 }, () => ({ ip: '127.0.0.1' }));
+/** Time for a cluster to finish choosing neighbors and retransmitting, in milliseconds. */
+const SETTLE_MS = 5_000;
+/** Two periods of Serf's full state exchange, which is its least frequent background traffic. */
+const IDLE_SECONDS = 60;
+const CHAIN_LENGTH = 5;
+const CHAIN_MS = 120_000;
+/** Pause between the messages of each member during a key rotation, in milliseconds. */
+const PUBLISH_INTERVAL_MS = 50;
+
+const SCENARIOS = {
+  /** Kills the only seed while every other member publishes a message, and then stops another member gracefully. */
+  async failure(system) {
+    const [seed, ...members] = await startCluster(system, LOOPBACK_HOSTS);
+    await Promise.all(members.map((member) => member.subscribe()));
+    // The random part keeps the failure from always falling on the same phase of the members' timers.
+    await sleep(SETTLE_MS + Math.random() * 2_000);
+    const [detectionSeconds] = await Promise.all([
+      timeReports(seed, 'SIGKILL', 'failed', members),
+      ...members.map((member) => member.publish(`${member.name}-0`)),
+    ]);
+    const deliveries = await countDeliveries(members, members.length);
+    const [leaver, ...rest] = members;
+    // Serf leaves gracefully only on SIGINT by default. Peerster treats SIGINT and SIGTERM alike.
+    const leaveSeconds = await timeReports(leaver, 'SIGINT', 'left', rest);
+    return { ...deliveries, detectionSeconds, leaveSeconds, falseFailures: countFailures(members, seed) };
+  },
+
+  /** Measures the traffic and memory per member of an idle cluster in which every member has published. */
+  async idle(system) {
+    const members = await startCluster(system, LOOPBACK_HOSTS);
+    for (const member of members) {
+      await member.publish(`${member.name}-0`);
+      if (member instanceof PeersterMember) await member.client.close();
+    }
+    await sleep(3 * SETTLE_MS);
+    const before = readLoopbackCounters();
+    await sleep(IDLE_SECONDS * 1_000);
+    const after = readLoopbackCounters();
+    const meanMiB = (field) =>
+      members.reduce((sum, { process }) => sum + readMemoryKiB(process.pid, field), 0) / members.length / 1_024;
+    return {
+      packetsPerSecond: (after.packets - before.packets) / IDLE_SECONDS / members.length,
+      bytesPerSecond: (after.bytes - before.bytes) / IDLE_SECONDS / members.length,
+      residentMiB: meanMiB('VmRSS'),
+      anonymousMiB: meanMiB('RssAnon'),
+    };
+  },
+
+  /** Counts the failure reports among healthy hosts that each reach only the previous and the next host. */
+  async chain(system) {
+    // Serf does not always complete its member lists in a chain, so the scenario does not wait for them.
+    const members = await startMembers(system, createChain(), { seedOf: (index) => index - 1 });
+    await sleep(CHAIN_MS);
+    return { falseFailures: countFailures(members), unknownMembers: countUnknownMembers(members) };
+  },
+
+  /** Replaces the key in three steps, one member at a time, while all members publish. Peerster only. */
+  async rotation(system) {
+    const [oldKey, newKey] = [createKey(), createKey()];
+    const members = /** @type {PeersterMember[]} */ (await startCluster(system, LOOPBACK_HOSTS, { key: oldKey }));
+    await Promise.all(members.map((member) => member.subscribe()));
+    const rotated = new AbortController();
+    let published = 0;
+    const publishers = members.map(async (member) => {
+      while (!rotated.signal.aborted) {
+        await member.publish(`${member.name}-${published++}`);
+        await sleep(PUBLISH_INTERVAL_MS);
+      }
+    });
+    for (const [step, keys] of [[oldKey, newKey], [newKey, oldKey], [newKey]].entries()) {
+      for (const member of members) {
+        member.installKeys(keys);
+        await member.waitForLog('reloaded the cluster keys', step + 1);
+      }
+      // Longer than the detection time, so that a link that this step broke is reported.
+      await sleep(SETTLE_MS);
+    }
+    rotated.abort();
+    await Promise.all(publishers);
+    return { ...(await countDeliveries(members, published)), falseFailures: countFailures(members) };
+  },
+};
+
+/** Sends a signal to a member, and returns the seconds until the last observer reports `state`, or null on timeout. */
+async function timeReports(member, signal, state, observers) {
+  const signaledAt = performance.now();
+  member.process.kill(signal);
+  if (!(await waitFor(() => observers.every((observer) => observer.viewOf(member).state === state)))) return null;
+  return (Math.max(...observers.map((observer) => observer.viewOf(member).at)) - signaledAt) / 1_000;
+}
+
+/** Waits until every message has reached all members other than its origin, and counts the distinct deliveries. */
+async function countDeliveries(members, published) {
+  const expected = published * (members.length - 1);
+  const countAt = ({ name, messages }) => new Set(messages.filter((text) => !text.startsWith(`${name}-`))).size;
+  const count = () => members.reduce((sum, member) => sum + countAt(member), 0);
+  await waitFor(() => count() >= expected);
+  return { deliveries: count(), expected };
+}
+
+/** Counts the failure reports of all members, except the reports about `killed`. */
+function countFailures(members, killed) {
+  const changes = members.flatMap((member) => member.changes);
+  return changes.filter(({ name, state }) => state === 'failed' && name !== killed?.name).length;
+}
+
+/** Returns the traffic in this network namespace. The bytes include IP, UDP and TCP headers, but no link layer. */
+function readLoopbackCounters() {
+  const [, bytes, packets] = /\blo: *(\d+) +(\d+)/.exec(readFileSync('/proc/net/dev', 'utf8')) ?? [];
+  return { bytes: Number(bytes), packets: Number(packets) };
+}
+
+function readMemoryKiB(pid, field) {
+  return Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+}
+
+/**
+ * Creates hosts on one bridge. Each host maps the hosts that are not adjacent to an unused MAC address, so packets to
+ * them are lost silently, as they are out of radio range. A missing route would return an error to the sender instead.
+ */
+function createChain() {
+  const hosts = Array.from({ length: CHAIN_LENGTH }, (_, at) => ({ ip: `10.0.0.${at + 1}`, namespace: `host${at}` }));
+  run('ip link add name switch up type bridge');
+  for (const [index, { ip, namespace }] of hosts.entries()) {
+    run(`ip netns add ${namespace}`);
+    run(`ip link add name ${namespace} master switch up type veth peer name eth0 netns ${namespace}`);
+    run(`ip -n ${namespace} address add ${ip}/24 dev eth0`);
+    for (const device of ['lo', 'eth0']) run(`ip -n ${namespace} link set ${device} up`);
+    for (const distant of hosts.filter((_, at) => Math.abs(at - index) > 1))
+      run(`ip -n ${namespace} neighbor add ${distant.ip} lladdr 02:00:00:00:00:01 dev eth0 nud permanent`);
+  }
+  return hosts;
+}
+
+/** @param {string} command */
+function run(command) {
+  const [program, ...args] = command.split(' ');
+  execFileSync(program, args);
+}
+
+// A private /run holds the key files and the names of the hosts' namespaces.
+run('mount -t tmpfs tmpfs /run');
+run('ip link set lo up');
+const [scenario, program, ...flags] = process.argv.slice(2);
+console.log(JSON.stringify(await SCENARIOS[scenario]({ program, flags })));
+// This is the first process of its PID namespace, so the kernel now kills all members.
+process.exit(0);
