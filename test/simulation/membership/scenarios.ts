@@ -196,6 +196,7 @@ async function joinWithLiveName(cluster: EmulatedCluster): Promise<void> {
   const { linkTimeout, failureDelay } = cluster.network.node(twin).settings;
   const waited = (cluster.refusedAt.get(twin) ?? Number.POSITIVE_INFINITY) - start;
   cluster.check(waited >= linkTimeout + failureDelay, `the joiner was refused after only ${waited} ms`);
+  cluster.check(waited < 2 * (linkTimeout + failureDelay), `the joiner was refused only after ${waited} ms`);
   for (const { at, observer, name, reason } of cluster.reports)
     if (at >= start && observer !== twin) cluster.check(false, `n${observer} reported ${name} as ${reason}`);
 }
