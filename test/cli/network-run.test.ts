@@ -272,7 +272,7 @@ describe('peerster network run', () => {
       '1 PASS',
     ]);
     expect(readFileSync(junit, 'utf8')).toMatch(
-      /name="G2: a node has stored every rumor that its version vector covers/,
+      /name="G2: A node must have stored every rumor that its version vector covers/,
     );
     expect(readFileSync(html, 'utf8')).toContain('<h2>Machine</h2>');
     const { status: read, io: decoded } = await run('decode', '--pcap', join(pcap, 'real-1-run2.sent.pcap'));

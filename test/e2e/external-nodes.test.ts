@@ -341,7 +341,10 @@ describe('external program lifecycle and failures', () => {
     });
     expect(result).toMatchObject({
       outcome: 'FAIL',
-      failures: [expect.stringMatching(/^n3 exited: .*\n {2}panic: index out of range$/s), 'n2 also exited'],
+      failures: [
+        expect.stringMatching(/^n3 crashed: index out of range; .*\n {2}panic: index out of range$/s),
+        'n2 also exited',
+      ],
     });
   });
 

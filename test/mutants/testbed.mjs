@@ -43,7 +43,7 @@ export const TESTBED = [
     'this.markStored(number, now, now + STORE_GRACE_MS);',
     'this.markStored(number, now, now);',
   ],
-  ['kill-reason-is-not-reported', 'supervisor/supervised-process.ts', '[this.killReason ?? reason, ', '[reason, '],
+  ['kill-reason-is-not-reported', 'supervisor/supervised-process.ts', 'reason: this.killReason ?? reason,', 'reason,'],
   ['split-output-line-loses-prefix', 'supervisor/supervised-process.ts', 'lines[0] = this.unfinished + lines[0];', ''],
   [
     'parameter-override-drops-defaults',

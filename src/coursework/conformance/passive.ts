@@ -82,7 +82,7 @@ export function findLineViolation(line: string): readonly [Requirement, string] 
 
 /** Descriptions of the encoding requirements that are checked in every datagram from the node. */
 export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
-  W1: 'Each datagram that a node sends must contain exactly one packet and no other data.',
+  W1: 'A node must send exactly one packet, and no other data, in each datagram.',
   W2: 'A node must set exactly one of fields 1 to 8 in each packet.',
   W4: 'A node must not use fields 9 and 10 of a packet.',
   W5: 'A node must encode fields in ascending order.',

@@ -6,8 +6,8 @@
 // reported without retries.
 
 import { setTimeout } from 'node:timers/promises';
-import { formatCount } from '../../core/format.js';
 import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
+import { getFailureKey } from '../../testbed/supervisor/process-handle.js';
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
@@ -89,18 +89,13 @@ function describeStartFailure(results: readonly CheckResult[], directory: string
     : first;
 }
 
-/** Maximum number of checks for which a crash or client failure is described in full. */
-const MAX_DESCRIBED_CHECKS = 2;
-
+/** Describes each distinct failure of the node or its client once, with the first check in which it occurred. */
 function describeFailures(results: readonly CheckResult[]): readonly string[] {
-  const failed = results.filter(({ failures }) => failures.length > 0);
-  const described = failed.slice(0, MAX_DESCRIBED_CHECKS).flatMap(({ check, failures }) => {
-    const [description] = Object.values(check.requirements);
-    return failures.map((failure) => `${failure}\n  This happened while checking the requirement: ${description}`);
-  });
-  return failed.length > MAX_DESCRIBED_CHECKS
-    ? [...described, `similar failures occurred in ${formatCount(failed.length - MAX_DESCRIBED_CHECKS, 'more check')}`]
-    : described;
+  const all = results.flatMap(({ check: { requirements }, failures }) =>
+    failures.map((failure) => `${failure}\nThis happened while checking ${Object.keys(requirements).join(', ')}.`),
+  );
+  const keys = all.map(getFailureKey);
+  return all.filter((_, at) => keys.indexOf(keys[at] as string) === at);
 }
 
 /**

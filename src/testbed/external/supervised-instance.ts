@@ -6,7 +6,12 @@ import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
 import { ExternalNode, type ExternalNodeInit } from '../engines/external-node.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
-import { nodeExitedError, type ProcessHandle, programFailedError } from '../supervisor/process-handle.js';
+import {
+  describeExited,
+  nodeExitedError,
+  type ProcessHandle,
+  programFailedError,
+} from '../supervisor/process-handle.js';
 import type { OutputLine } from '../supervisor/protocol.js';
 
 /**
@@ -68,7 +73,8 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
         const exit = { reason: describeMissing(), lines: await process.output(), timedOut: true };
         throw programFailedError(`${this.name} was not ready after ${timeout / 1_000} s`, exit);
       }
-      if (outcome !== undefined) throw programFailedError(`${this.name} exited before it was ready`, outcome);
+      if (outcome !== undefined)
+        throw programFailedError(`${describeExited(this.name, outcome)} before it was ready`, outcome);
     } catch (error) {
       await process.kill();
       throw error;

@@ -6,6 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { escapeInvisible } from '../../node/logging/line-formatter.js';
+import { parseLine } from '../../node/logging/line-reader.js';
+import { excerptOutput, OMISSION_MARKER } from './crash-report.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
 
@@ -127,8 +129,9 @@ export class ProcessHandle {
   private finish(exit: ProcessExit): void {
     if (this.exit !== undefined) return;
     const { reason, line } = this.invalidLine ?? { reason: exit.reason, line: [] };
+    const crash = this.invalidLine === undefined ? exit.crash : undefined;
     const lines = [exit.lines, line].flat();
-    this.exit = { ...exit, reason, lines, isExpected: this.isEndExpected && this.invalidLine === undefined };
+    this.exit = { ...exit, reason, crash, lines, isExpected: this.isEndExpected && this.invalidLine === undefined };
     for (const reply of this.pendingReplies.splice(0)) reply(lines);
     this.rejectReady(new PeersterError('PROGRAM_FAILED', [reason, ...lines.map(({ text }) => text)].join(': ')));
     this.resolveExited(this.exit);
@@ -270,10 +273,10 @@ function throwPipesUnsupported({ message }: Error): never {
   throw new PeersterError('UNSUPPORTED', `cannot create the named pipes that stdio nodes require: ${message}`);
 }
 
-/** Limits on the program output in an error message: the number of lines, and the number of characters per line. */
-const OUTPUT_EXCERPT_LIMITS = { lines: 10, characters: 300 };
+/** Maximum number of characters of an output line to quote in an error message. */
+const MAX_QUOTED_LINE_CHARS = 300;
 
-type ExitSummary = Pick<ProcessExit, 'reason' | 'lines' | 'timedOut' | 'isKilled'>;
+type ExitSummary = Pick<ProcessExit, 'reason' | 'crash' | 'lines' | 'timedOut' | 'isKilled'>;
 
 /**
  * Builds the PROGRAM_FAILED error for an external program, including the reason and the last output lines. The metadata
@@ -294,23 +297,12 @@ export function programFailedError(
 
 /** Builds the CLOSED error for a node whose process has exited. */
 export function nodeExitedError(name: string, exit: ExitSummary): PeersterError {
-  return new PeersterError('CLOSED', formatFailure(`${name} exited`, exit));
+  return new PeersterError('CLOSED', formatFailure(describeExited(name, exit), exit));
 }
 
-/**
- * Matches the first line of a crash report from Go, Python, Rust, Java or C++. A long stack trace often follows that
- * line.
- */
-const CRASH_PATTERN =
-  /^(panic: |.*http: panic serving |fatal error: |Traceback |thread '.*' panicked|Exception in thread |terminate called )/;
-
-/** Selects the output lines for an error message: the last lines, plus the first lines of a long crash report. */
-function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
-  const crash = lines.findLastIndex(({ text }) => CRASH_PATTERN.test(text));
-  const half = OUTPUT_EXCERPT_LIMITS.lines / 2;
-  if (crash < 0 || lines.length - crash <= OUTPUT_EXCERPT_LIMITS.lines)
-    return lines.slice(-OUTPUT_EXCERPT_LIMITS.lines);
-  return [...lines.slice(crash, crash + half), ...lines.slice(-half)];
+/** Returns `NAME crashed` or `NAME exited`, depending on how the process ended. */
+export function describeExited(name: string, { crash }: Pick<ProcessExit, 'crash'>): string {
+  return `${name} ${crash === undefined ? 'exited' : 'crashed'}`;
 }
 
 const LAST_OUTPUT_LABEL = '; last output:';
@@ -324,9 +316,38 @@ export function splitFailureMessage(message: string): { readonly title: string; 
   return { title: title.replace(LAST_OUTPUT_LABEL, ''), lines };
 }
 
-function formatFailure(name: string, { reason, lines }: ExitSummary): string {
-  const last = lastLines(lines).map(
-    ({ text }) => `\n  ${escapeInvisible(text.slice(0, OUTPUT_EXCERPT_LIMITS.characters))}`,
+/** Matches an error from a compiler, for example `./main.go:3:2: undefined: x` or `error[E0425]: cannot find value`. */
+const COMPILER_ERROR = /^\S+\.\w+:\d+(:\d+)?: (?!warning|note)|^error(\[\w+\])?: /;
+
+/**
+ * Returns the root cause of a program failure as a headline, for example `Crashed: nil pointer dereference at
+ * main.go:133`. An exit status does not explain a failure, so the most relevant output line is added to it.
+ */
+export function summarizeFailure(message: string): string {
+  const { title, lines } = splitFailureMessage(message);
+  const headline = title
+    .replace(/^(?:the node|\S+) (crashed|exited)\b/, (_, verb) => (verb === 'crashed' ? 'Crashed' : 'Exited'))
+    .replace(/^(Exited.*): exit status/, '$1 with status');
+  if (!/status \d+$/.test(headline)) return headline;
+  const printed = lines
+    .flatMap((line) => (line.startsWith('  ') ? line.trim() : []))
+    .filter((line) => line !== '' && line !== OMISSION_MARKER && parseLine(line) === undefined);
+  const line = printed.find((each) => COMPILER_ERROR.test(each)) ?? printed.at(-1);
+  return line === undefined ? headline : `${headline} after printing "${line}"`;
+}
+
+/**
+ * Returns a key that is equal for failures with the same cause. Numbers are ignored, because node names, ports and
+ * indexes vary between runs. The line number of a crash is significant.
+ */
+export function getFailureKey(message: string): string {
+  return summarizeFailure(message).replaceAll(/( at \S+:\d+$)|0x[\da-f]+|\d+/g, '$1');
+}
+
+function formatFailure(name: string, { reason, crash, lines }: ExitSummary): string {
+  const last = excerptOutput(lines, MAX_QUOTED_LINE_CHARS).map(
+    (line) => `\n  ${escapeInvisible(line.replaceAll('\t', '    '))}`,
   );
-  return `${name}: ${reason}${last.length === 0 ? '; no output' : `${LAST_OUTPUT_LABEL}${last.join('')}`}`;
+  const cause = crash === undefined ? reason : escapeInvisible(crash);
+  return `${name}: ${cause}${last.length === 0 ? '; no output' : `${LAST_OUTPUT_LABEL}${last.join('')}`}`;
 }

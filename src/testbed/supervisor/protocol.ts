@@ -56,6 +56,8 @@ export interface OutputLine {
 /** Describes how a process exited, with a human-readable reason and the last lines of output. */
 export interface ProcessExit {
   readonly reason: string;
+  /** Cause and location of a crash, for example `nil pointer dereference at main.go:133`. */
+  readonly crash?: string | undefined;
   /** Exit status, or undefined if the process did not exit on its own. */
   readonly status: number | undefined;
   readonly lines: readonly OutputLine[];

@@ -6,7 +6,8 @@ import { getPriority, constants as osConstants, setPriority } from 'node:os';
 import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { parseLine } from '../../node/logging/line-reader.js';
-import type { LaunchOptions, OutputLine, ProcessPipePaths, SupervisorMessage } from './protocol.js';
+import { CrashRecorder, describeCrash, excerptOutput, MAX_EXCERPT_LINES } from './crash-report.js';
+import type { LaunchOptions, OutputLine, ProcessExit, ProcessPipePaths, SupervisorMessage } from './protocol.js';
 import { commandInSandbox, environmentInSandbox } from './sandbox.js';
 import { readProcessTree, watchUsage } from './usage-watch.js';
 
@@ -32,6 +33,7 @@ export class SupervisedProcess {
   private readonly child: ChildProcess;
   private readonly pipes: ProcessPipes | undefined;
   private readonly output = new OutputTail();
+  private readonly crashRecorder = new CrashRecorder();
   private writtenLength = 0;
   private isReady: boolean;
   /** The reason why the supervisor is killing the process, if the process exceeded a limit. */
@@ -60,13 +62,12 @@ export class SupervisedProcess {
     this.child.once('exit', (code, signal) => {
       clearInterval(watching);
       const exitSignal = signal ?? (launch.sandbox === undefined ? undefined : signalOf(code));
-      const isKilled = exitSignal === 'SIGKILL' && !this.isKilledBySupervisor;
-      const exitReason = isKilled
+      const exitReason = this.isKilledBySystem(exitSignal)
         ? 'killed by SIGKILL, possibly because the system ran out of memory'
         : describeEnd(code, exitSignal);
       // Shells exit with status 126 or 127 if they cannot execute a command.
       const notStarted = code === 126 || code === 127 ? explainStartFailure(launch) : undefined;
-      this.end(notStarted === undefined ? exitReason : `${exitReason}: ${notStarted}`, code ?? undefined, isKilled);
+      this.end(notStarted === undefined ? exitReason : `${exitReason}: ${notStarted}`, code ?? undefined, exitSignal);
     });
     if (this.child.pid !== undefined) send({ kind: 'started', id, pid: this.child.pid });
   }
@@ -102,6 +103,7 @@ export class SupervisedProcess {
     stream.setEncoding('utf8').on('data', (chunk: string) => {
       this.countOutput(chunk);
       const lines = splitter.read(chunk);
+      this.crashRecorder.add(lines);
       if (!this.isReady) this.findReadyLine(lines);
       const wanted = lines.filter(isWanted);
       if (wanted.length === 0) return;
@@ -144,16 +146,23 @@ export class SupervisedProcess {
     this.signal('SIGKILL');
   }
 
-  private end(reason: string, status: number | undefined, isKilled = false): void {
+  private isKilledBySystem(signal: string | undefined): boolean {
+    return signal === 'SIGKILL' && !this.isKilledBySupervisor;
+  }
+
+  private end(reason: string, status: number | undefined, signal?: string): void {
     if (this.hasEnded) return;
+    const isKilled = this.isKilledBySystem(signal);
     this.signal('SIGKILL'); // Kill any descendants that are still running.
     this.hasEnded = true;
     const report = (): void => {
       clearTimeout(drainTimer);
       this.child.off('close', report);
-      const [exitReason, lines] = [this.killReason ?? reason, this.output.lines(MAX_EXIT_LINES)];
-      this.pipes?.onEnded(exitReason, lines);
-      this.send({ kind: 'ended', id: this.id, reason: exitReason, status, lines, isKilled });
+      const lines = this.crashRecorder.restore(this.output.lines(MAX_EXIT_LINES));
+      const crash = this.killReason === undefined ? describeCrash(lines, signal) : undefined;
+      const exit = { reason: this.killReason ?? reason, crash, status, lines, isKilled };
+      this.pipes?.onEnded(exit);
+      this.send({ kind: 'ended', id: this.id, ...exit });
     };
     const drainTimer = setTimeout(report, OUTPUT_DRAIN_TIMEOUT_MS);
     this.child.once('close', report); // The `close` event fires after the remaining output has been read.
@@ -319,15 +328,11 @@ class ProcessPipes {
     closeSync(this.output);
   }
 
-  onEnded(reason: string, lines: readonly OutputLine[]): void {
+  onEnded({ reason, crash, lines }: ProcessExit): void {
     if (this.report === undefined) return;
-    let remaining = MAX_REPORT_CHARS;
-    const last = lines.findLastIndex(({ text }) => (remaining -= text.length) < 0);
+    const excerpt = excerptOutput(lines, MAX_REPORT_CHARS / MAX_EXCERPT_LINES);
     try {
-      writeSync(
-        this.report,
-        `\n${JSON.stringify({ ended: reason, lines: lines.slice(last + 1).map(({ text }) => text) })}\n`,
-      );
+      writeSync(this.report, `\n${JSON.stringify({ ended: reason, crash, lines: excerpt })}\n`);
     } catch {
       // The reader has closed the pipe.
     }

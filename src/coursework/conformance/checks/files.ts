@@ -370,7 +370,7 @@ function countLines({ transcript }: Harness, pattern: RegExp): number {
 
 const expandingRingCheck: Check = {
   requirements: {
-    Q4: 'If no budget is given, a node must start a search with a budget of 2 and double it on each retry.',
+    Q4: 'A node must start a search with a budget of 2 if no budget is given, and double the budget on each retry.',
   },
   setup: { configuredPeers: 1 },
   async run(harness) {

@@ -36,7 +36,7 @@ const rumorIdCheck: Check = {
 
 const versionVectorCheck: Check = {
   requirements: {
-    G2: 'The Status of a node must contain the next expected ID for every known origin and must not list unknown origins.',
+    G2: 'A node must list the next expected ID of every known origin in its Status, and must not list unknown origins.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -186,7 +186,7 @@ const ANN_RUMORS = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
 const missingRumorsCheck: Check = {
   requirements: {
     G9: "A node must compare version vectors in both directions and detect origins that the peer's Status omits.",
-    G10: 'If a peer is missing rumors, a node must send them to that peer, starting with the lowest ID.',
+    G10: 'A node must send a peer the rumors that the peer is missing, starting with the lowest ID.',
     G16: 'A node must interpret an empty Status to mean that the peer has no rumors.',
   },
   async run(harness) {
@@ -216,7 +216,7 @@ const missingRumorsCheck: Check = {
 
 const statusResponseCheck: Check = {
   requirements: {
-    G11: 'If a peer has all of the rumors that a node has, plus others, the node must reply with its own Status.',
+    G11: "A node must reply with its own Status if a peer has all of the node's rumors, plus others.",
   },
   async run(harness) {
     // An anti-entropy Status could be mistaken for one prompt reply, but not for seven in a row.
@@ -354,7 +354,7 @@ const rumorValidationCheck: Check = {
 
 const restartCheck: Check = {
   requirements: {
-    I5: 'After a restart, a node must use IDs higher than those that its peers have already seen from it.',
+    I5: 'A node must continue after a restart with IDs higher than those that its peers have already seen from it.',
   },
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));

@@ -63,7 +63,7 @@ const ACKED_RUMOR_COUNT = 14;
 
 const singleFlipCheck: Check = {
   requirements: {
-    G13: 'Once a rumor has been acknowledged, a node must not flip the coin again when the timeout expires.',
+    G13: 'A node must not flip the coin again when the timeout of an acknowledged rumor expires.',
   },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
@@ -207,7 +207,7 @@ const antiEntropyReplyCheck: Check = {
 
 const simpleBroadcastCheck: Check = {
   requirements: {
-    S1: 'In simple mode, a node must send each client message to all peers, with its own name and address.',
+    S1: 'A node must send each client message to all peers in simple mode, with its own name and address.',
   },
   setup: { simple: true },
   async run(harness) {
@@ -260,7 +260,7 @@ const simpleForwardingCheck: Check = {
 
 const simpleNoGossipCheck: Check = {
   requirements: {
-    S4: 'In simple mode, a node must not send Status packets or route rumors, regardless of its other flags.',
+    S4: 'A node must not send Status packets or route rumors in simple mode, regardless of its other flags.',
   },
   setup: { simple: true, rtimer: 1 },
   async run(harness) {
@@ -273,7 +273,7 @@ const simpleNoGossipCheck: Check = {
 };
 
 const simpleDropsRumorsCheck: Check = {
-  requirements: { S5: 'In simple mode, a node must drop all packets except SimpleMessages.' },
+  requirements: { S5: 'A node must drop all packets except SimpleMessages in simple mode.' },
   setup: { simple: true },
   async run(harness) {
     const [a, b] = getConfiguredPeers(harness);
@@ -288,7 +288,7 @@ const simpleDropsRumorsCheck: Check = {
 };
 
 const gossipDropsSimpleCheck: Check = {
-  requirements: { S5: 'Outside simple mode, a node must drop SimpleMessages.' },
+  requirements: { S5: 'A node must drop SimpleMessages outside simple mode.' },
   async run(harness) {
     const [a] = getConfiguredPeers(harness);
     a.send(simple('Ann', a.address, 'hello'));

@@ -79,7 +79,7 @@ const coinLineCheck: Check = {
 
 const lineOrderCheck: Check = {
   requirements: {
-    O18: 'For a rumor, a node must print RUMOR, PEERS, DSDV and MONGERING lines, in that order. For a Status, the order is STATUS, PEERS and IN SYNC WITH.',
+    O18: 'A node must print the lines for a rumor in the order RUMOR, PEERS, DSDV and MONGERING. For a Status, the order is STATUS, PEERS and IN SYNC WITH.',
   },
   async run(harness) {
     const a = harness.peer(0);

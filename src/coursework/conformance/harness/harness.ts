@@ -269,10 +269,7 @@ export abstract class Harness {
   /** Throws InconclusiveError if the node has exited or the run has been aborted. */
   checkRunning(): void {
     if (this.options.signal?.aborted === true) throw new InconclusiveError('the run was interrupted');
-    if (this.exitReason !== undefined)
-      throw new InconclusiveError(
-        `the node is no longer running: ${[this.exitReason, ...this.lines().slice(-3)].join(': ')}`,
-      );
+    if (this.exitReason !== undefined) throw new InconclusiveError(`the node is no longer running: ${this.exitReason}`);
   }
 
   /**
@@ -311,7 +308,7 @@ export abstract class Harness {
     const { clientUnderTest } = this;
     if (clientUnderTest !== undefined && Object.keys(call).join() === 'text')
       this.failures.push(programFailedError(clientUnderTest, exit).message);
-    const reason = exit.lines.at(-1)?.text ?? exit.reason;
+    const reason = exit.crash ?? exit.lines.at(-1)?.text ?? exit.reason;
     throw new InconclusiveError(
       clientUnderTest === 'the node'
         ? `the node rejected the message: ${reason}`

@@ -164,7 +164,7 @@ class SocketHarness extends Harness {
     this.process = process;
     void process.exited.then((exit) => {
       this.onExit(
-        process.hasStarted ? exit.reason : `cannot start the node: ${exit.reason}`,
+        process.hasStarted ? (exit.crash ?? exit.reason) : `cannot start the node: ${exit.reason}`,
         nodeExitedError('the node', exit).message,
       );
       this.wake();

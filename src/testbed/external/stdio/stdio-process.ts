@@ -15,7 +15,7 @@ import type {
   StartEvent,
 } from '../../engines/stdio-protocol.js';
 import type { ProgramLimits } from '../../scenario/programs/external-program.js';
-import { programFailedError } from '../../supervisor/process-handle.js';
+import { describeExited, programFailedError } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import type { StepWatchdog } from './step-watchdog.js';
 
@@ -126,9 +126,10 @@ export class StdioProcess implements ProgramProcess {
   }
 
   private exitError(report: string): PeersterError {
-    const { ended, lines } = JSON.parse(report) as { ended: string; lines: readonly string[] };
-    return programFailedError(`${this.name} exited`, {
+    const { ended, crash, lines } = JSON.parse(report) as { ended: string; crash?: string; lines: readonly string[] };
+    return programFailedError(describeExited(this.name, { crash }), {
       reason: ended,
+      crash,
       lines: lines.map((text) => ({ wall: 0, text })),
     });
   }

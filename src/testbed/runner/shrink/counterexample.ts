@@ -5,6 +5,7 @@
 // response in which the two differ in a way that the protocol does not allow. Delta debugging then removes the earlier
 // inputs that are not needed to reproduce that difference.
 
+import { formatCount } from '../../../core/format.js';
 import type { Node } from '../../../core/node.js';
 import { formatOrigin } from '../../../core/protocol/epoch.js';
 import type { Rumor, Status } from '../../../core/protocol/packet.js';
@@ -67,10 +68,12 @@ export function renderCounterexample({ nodes, steps, requirement }: Counterexamp
 /** An external input to a node: a datagram, or a message from a client. */
 type Input = ProgramEvent & { readonly event: 'datagram' | 'send' };
 
-/** One instance of an external node, with all inputs that it received during the run. */
+type TimerEvent = ProgramEvent & { readonly event: 'timer' };
+
+/** One instance of an external node, with all inputs and timer events that it received during the run. */
 interface Instance {
   readonly start: StartEvent;
-  readonly inputs: Input[];
+  readonly events: (Input | TimerEvent)[];
 }
 
 /** An input that an external node handled differently than the reference node did, together with the earlier inputs. */
@@ -95,6 +98,8 @@ interface SentDatagram {
 interface NodeResponse {
   readonly sent: readonly SentDatagram[];
   readonly before: readonly SentDatagram[];
+  /** The timers that fired since the previous input. */
+  readonly timers: readonly TimerEvent[];
 }
 
 const addresses = new NodeAddresses();
@@ -115,12 +120,12 @@ export async function buildCounterexample(
   let end: Parameters<CounterexampleBuilder['fromProgramFailure']> | undefined;
   const stepObserver: StepObserver = {
     add: (name, event) => {
-      if (event.event === 'start') instances.push({ start: event, inputs: [] });
-      else if (isInput(event)) instanceOf(name).inputs.push(event);
+      if (event.event === 'start') instances.push({ start: event, events: [] });
+      else if (event.event !== 'peer') instanceOf(name).events.push(event);
     },
     // If a program fails while handling its start event, no instance has been recorded for it yet.
     fail: (name, event, error) =>
-      void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).inputs, event, error]),
+      void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).events, event, error]),
   };
   let network: ScenarioRunner | undefined;
   const observers = [observeLosses(lost)];
@@ -141,7 +146,7 @@ export async function buildCounterexample(
   const mistakes = isComparable ? instances.flatMap((instance) => builder.findIncorrectResponse(instance) ?? []) : [];
   const [first] = mistakes.toSorted((a, b) => a.input.now - b.input.now);
   return first === undefined
-    ? violation && builder.fromViolation(violation)
+    ? violation && builder.fromViolation(violation, instances)
     : builder.fromResponse(first, options.signal);
 }
 
@@ -161,7 +166,7 @@ function observeLosses(lost: CounterexampleStep[]): RunObserverFactory {
   });
 }
 
-/** Maximum number of evidence datagrams or inputs in a counterexample. The most recent ones are shown. */
+/** Maximum number of evidence datagrams, inputs or timer events in a counterexample. The most recent ones are shown. */
 const MAX_EVIDENCE_STEPS = 3;
 
 class CounterexampleBuilder {
@@ -185,7 +190,7 @@ class CounterexampleBuilder {
 
   findIncorrectResponse(instance: Instance): IncorrectResponse | undefined {
     if (this.violation !== undefined && this.names[this.violation.node] !== instance.start.name) return undefined;
-    const inputs = instance.inputs.filter(isDecodable);
+    const inputs = instance.events.filter(isInput).filter(isDecodable);
     const differences = this.differences(instance, inputs);
     const at = inputs.findIndex((input, index) => this.isIncorrect(input, differences[index] as Difference));
     return at < 0 ? undefined : { instance, before: inputs.slice(0, at), input: inputs[at] as Input };
@@ -256,15 +261,19 @@ class CounterexampleBuilder {
       correct.some((step) => step.from === from && step.to === to && step.text === text);
     const lost = this.lost.filter((step) => step.at < at && (step.to === name || isRepeated(step))).slice(-1);
     const given = [...needed, input].map((each) => this.describeInput(each, name));
+    const timers = this.replay(instance, [...needed, input], []).flatMap((response) => response.timers);
     return this.assemble(formatRequirement(this.violation?.requirement ?? requirementOf(input, difference)), [
-      ...[...given, ...lost].toSorted((a, b) => a.at - b.at),
+      ...[...this.describeLatest(timers, name), ...given, ...lost].toSorted((a, b) => a.at - b.at),
       ...this.describeResponse(at, name, [wrong, missing], 'wrong'),
       ...correct,
     ]);
   }
 
   /** Builds a counterexample from a violation's evidence, for violations that no single response explains. */
-  fromViolation({ requirement, node, at, description, evidence }: DetectedViolation): Counterexample {
+  fromViolation(
+    { requirement, node, at, description, evidence }: DetectedViolation,
+    instances: readonly Instance[],
+  ): Counterexample {
     const name = this.names[node] as string;
     const datagrams = evidence.slice(-MAX_EVIDENCE_STEPS).map(({ at: sentAt, from, to, bytes }): CounterexampleStep => {
       const ends = { from: this.names[from] as string, to: this.names[to] as string };
@@ -275,18 +284,29 @@ class CounterexampleBuilder {
         kind: from === node && sentAt === at ? 'wrong' : 'given',
       };
     });
+    const { events = [] } = instances.findLast(({ start }) => start.name === name && start.now <= at) ?? {};
+    const timers = events.filter(({ event, now }) => event === 'timer' && now <= at);
     return this.assemble(formatRequirement(requirement), [
-      ...datagrams,
+      // The sort is stable, so a timer precedes the datagrams that it caused.
+      ...[...this.describeLatest(timers, name), ...datagrams].toSorted((a, b) => a.at - b.at),
       { at, from: name, text: description, kind: 'wrong' },
     ]);
   }
 
   /** Builds a counterexample for a program that exited or violated the stdio protocol while handling an event. */
-  fromProgramFailure(name: string, inputs: readonly Input[], event: ProgramEvent, { message }: Error): Counterexample {
-    const given = [...inputs, event].slice(-MAX_EVIDENCE_STEPS).map((each) => this.describeInput(each, name));
+  fromProgramFailure(
+    name: string,
+    before: readonly ProgramEvent[],
+    event: ProgramEvent,
+    { message }: Error,
+  ): Counterexample {
+    const given = this.describeLatest([...before, event], name);
     const text = splitFailureMessage(message).title.replace(`${name} `, '');
     const end: CounterexampleStep = { at: event.now, from: name, text, kind: 'wrong' };
-    return this.assemble('the stdio protocol, which requires a valid response to every event', [...given, end]);
+    return this.assemble('A node must keep running and respond to every event as the stdio protocol requires.', [
+      ...given,
+      end,
+    ]);
   }
 
   /**
@@ -307,6 +327,10 @@ class CounterexampleBuilder {
     const { now: startedAt, ...startParameters } = start; // Time in the replay starts at 0 when the instance starts.
     const program = programForNode({ name: start.name }, this.scenario.programs) as ExternalProgram;
     let driver: StdioNodeDriver | undefined;
+    const timers: TimerEvent[] = [];
+    const onResponse = (event: ProgramEvent): void => {
+      if (event.event === 'timer') timers.push({ ...event, now: event.now + startedAt });
+    };
     const network = EmulatedEngine.open({
       links: this.links,
       nodes: this.names.map((name) => ({ name })),
@@ -323,7 +347,14 @@ class CounterexampleBuilder {
           // Drop datagrams that the node addresses to itself or to an unknown node.
           const send = (data: Uint8Array, to: number) =>
             to !== own && to in this.names && network.transmit(data, network.peer(to), data.length);
-          const host = { addresses, format: COURSE_2018.datagrams, send, onPrinted: () => {}, onFailure: () => {} };
+          const host = {
+            addresses,
+            format: COURSE_2018.datagrams,
+            send,
+            onResponse,
+            onPrinted: () => {},
+            onFailure: () => {},
+          };
           return (driver = new StdioNodeDriver(this.pool.start(program), host, startParameters, peers));
         },
       }),
@@ -339,7 +370,7 @@ class CounterexampleBuilder {
       if (input.event === 'datagram')
         network.deliver(own, addresses.nodeOf(input.from) as number, input.data, input.data.length);
       else network.act(own, (node) => void (driver === undefined ? node.publish(input.text) : driver.send(input.text)));
-      return { sent: sent.slice(length), before };
+      return { sent: sent.slice(length), before, timers: timers.splice(0) };
     });
     driver?.end();
     if (early >= inputs.length - 1) return answers;
@@ -356,9 +387,21 @@ class CounterexampleBuilder {
     return { nodes, steps, requirement };
   }
 
+  /** Describes the most recent events of a node. The first step states how many earlier events are omitted. */
+  private describeLatest(events: readonly ProgramEvent[], name: string): readonly CounterexampleStep[] {
+    const omitted = events.length - MAX_EVIDENCE_STEPS;
+    return events.slice(-MAX_EVIDENCE_STEPS).map((event, index) => {
+      const step = this.describeInput(event, name);
+      if (index > 0 || omitted <= 0) return step;
+      return { ...step, text: `${step.text} (${formatCount(omitted, 'earlier event')} omitted)` };
+    });
+  }
+
   private describeInput(input: ProgramEvent, name: string): CounterexampleStep {
     const at = input.now;
     if (input.event === 'send') return { at, from: name, text: `publishes “${input.text}”`, kind: 'given' };
+    if (input.event === 'timer')
+      return { at, from: name, text: `timer “${truncateLine(input.timer)}” fires`, kind: 'given' };
     if (input.event !== 'datagram')
       return { at, from: name, text: `receives ${truncateLine(encodeEventLine(input).trimEnd())}`, kind: 'given' };
     const from = this.names[addresses.nodeOf(input.from) as number] as string;

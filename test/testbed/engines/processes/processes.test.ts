@@ -12,6 +12,7 @@ import { buildNodeFlags } from '../../../../src/testbed/engines/processes/proces
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { PortAllocator } from '../../../../src/testbed/external/build/external-programs.js';
 import { findBuiltProgram } from '../../../../src/testbed/supervisor/built-program.js';
+import { OMISSION_MARKER } from '../../../../src/testbed/supervisor/crash-report.js';
 import { makePipes, nodeExitedError, SupervisorClient } from '../../../../src/testbed/supervisor/process-handle.js';
 import type { LaunchOptions, SupervisorMessage } from '../../../../src/testbed/supervisor/protocol.js';
 import {
@@ -161,13 +162,13 @@ test('the error for an exited process shows the first line of a panic even if th
   const { message } = nodeExitedError('n1', { reason: 'exit status 2', lines });
   expect(message.split('\n')).toEqual([
     'n1 exited: exit status 2; last output:',
-    ...['panic: nil map', ...trace.slice(0, 4), ...trace.slice(-5)].map((text) => `  ${text}`),
+    ...[OMISSION_MARKER, 'panic: nil map', ...trace.slice(0, 9), OMISSION_MARKER].map((text) => `  ${text}`),
   ]);
 });
 
-test('the error for an exited process shows the last ten output lines if there is no panic', () => {
+test('the error for an exited process shows the last output lines if there is no panic', () => {
   const { message } = nodeExitedError('n1', { reason: 'exit status 1', lines: linesOf(...trace) });
-  expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
+  expect(message.split('\n').slice(1)).toEqual([OMISSION_MARKER, ...trace.slice(-11)].map((text) => `  ${text}`));
 });
 
 describe('findBuiltProgram', () => {

@@ -82,10 +82,24 @@ end: 1 s
     {
       at: 1_600,
       from: 'n1',
-      text: expect.stringMatching(/^receives \{"event":"timer",.*"timer":"late"\}$/),
+      text: 'timer “late” fires',
       kind: 'given',
     },
     { at: 1_600, from: 'n1', text: 'exited: exit status 3', kind: 'wrong' },
+  ]);
+});
+
+test("the counterexample includes the failing node's earlier timer events and marks omitted events", async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
+    if (event.event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 crashed: nil map at main.go:3');
+    return { actions: event.event === 'datagram' ? [] : [{ kind: 'timer', timer: 'tick', after: 250 }], lines: [] };
+  };
+  const scenario = read(`${TWO_PROGRAMS}\ntimeline: { at: 100 ms, publish: { from: n1, text: a } }\nend: 1 s`);
+  expect(stepsOf(await counterexampleOf(scenario, respond))).toEqual([
+    'given n1 : timer “tick” fires (2 earlier events omitted)',
+    'given n1 : timer “tick” fires',
+    'given n1 : publishes “a”',
+    'wrong n1 : crashed: nil map at main.go:3',
   ]);
 });
 
@@ -141,6 +155,20 @@ end: 3 s
     'wrong n2 n3: rumor n1 2 “B”',
     'correct n2 n3: rumor n1 2 “b”',
   ]);
+});
+
+test('the counterexample for an incorrect response includes the timers that fired before it', async () => {
+  const respond = ({ event }: ProgramEvent): ProgramResponse => ({
+    actions: event === 'start' ? [{ kind: 'timer', timer: 'sleep', after: 500 }] : [],
+    lines: [],
+  });
+  const scenario = read(`${PROGRAM_BESIDE_BUILT_IN}
+settings: { extensions: 0 }
+timeline: { at: 0, publish: { from: n2, text: b } }
+end: 3 s
+assert: { conforms: { requirement: G5 } }
+`);
+  expect(stepsOf(await counterexampleOf(scenario, respond))?.[0]).toBe('given n1 : timer “sleep” fires');
 });
 
 test('the counterexample includes the earlier inputs on which the correct response depends', async () => {
