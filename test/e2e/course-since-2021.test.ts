@@ -27,7 +27,7 @@ async function runNetwork(fault: string, network: string, nodes = '"*"'): Promis
   const { runs } = await runScenarioRepeatedly(scenario, { engine: 'processes', seed: 1, runs: 1 });
   return runs.flatMap(({ assertionResults, result }) => [
     ...result.failures,
-    ...assertionResults.flatMap(({ assertion, passed }) => (passed ? [] : assertion)),
+    ...assertionResults.flatMap(({ assertion, passed, measured }) => (passed ? [] : `${assertion}: ${measured}`)),
   ]);
 }
 
@@ -59,25 +59,35 @@ test.concurrent.each([
     'fail the ordering assertion if they process a rumor twice',
     'counts-twice',
     GOSSIP,
-    ['delivered in order without duplicates'],
+    [expect.stringMatching('^delivered in order without duplicates')],
   ],
   [
     'fail to transfer a file if they ignore repeated requests',
     'answers-once',
     `${FILES}timeout: 20 s`,
-    ['no messages lost'],
+    [expect.stringMatching('^no messages lost: .*; n2: .* /datasharing/')],
+  ],
+  [
+    'have a rejected download reported with the request and the response',
+    'rejects-downloads',
+    'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1, files: true }\nassert: noneLost\ntimeout: 10 s',
+    [
+      expect.stringMatching(
+        /n2: GET \/datasharing\/download\?key=\w+ returned status 400 with body missing parameter "hash"$/,
+      ),
+    ],
   ],
   [
     'fail the run if they return a malformed response',
     'lists-null',
     ONE_MESSAGE,
-    [expect.stringContaining('not a list of messages: [null]')],
+    [expect.stringContaining('GET /registry/messages returned status 200 with body [null], which is not a list')],
   ],
   [
     'fail the run if they panic',
     'panics',
     ONE_MESSAGE,
-    [expect.stringMatching('^n1: no response to /messaging/broadcast: panic: to be impl')],
+    [expect.stringMatching('^n1: POST /messaging/broadcast with body .*"chat".* got no response: panic: to be impl')],
   ],
 ])('nodes that use the 2021 protocol %s', async (_, fault, network, failures) => {
   expect(await runNetwork(fault, network)).toEqual(failures);

@@ -158,6 +158,11 @@ export abstract class ExternalNode {
     return new PeersterError('PROGRAM_FAILED', `${this.name}: the message was accepted, but ${missing}`);
   }
 
+  /** Describes the requests to this node that have not succeeded, each on one line with the node's response. */
+  describeFailedRequests(): readonly string[] {
+    return [];
+  }
+
   /** Calls `listener` with each parsed output line. Returns a function that removes the listener. */
   onPrinted(listener: (printed: ParsedLine) => void): () => void {
     this.lineListeners.add(listener);

@@ -2,10 +2,14 @@
 //
 // These nodes list every message that they have processed, so the testbed polls that list instead of inferring their
 // state from traffic. The traffic is used only to determine when, and from which neighbor, a message arrived.
+//
+// Every failed request is described together with its response. A failed command ends the run. Polls and downloads run
+// in the background and may fail because of injected faults, so they are reported only if an assertion fails.
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
 import { validateMessageText } from '../../core/protocol/validation.js';
+import { escapeInvisible } from '../../node/logging/line-formatter.js';
 import { extractJsonRumors, type JsonMessage, parseJsonPacket } from '../../wire/json-packets.js';
 import type { ExternalNodeInit } from '../engines/external-node.js';
 import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/self-reported-state.js';
@@ -34,12 +38,30 @@ const SEARCH_BUDGET = 1_000;
  */
 const DOWNLOAD_TIMEOUT_MS = 600_000;
 
+/** Maximum length of a request or response body in an error message, in characters. */
+const MAX_QUOTED_BODY_CHARS = 300;
+
+/** A request to a node's HTTP API. */
+interface HttpRequest {
+  readonly path: string;
+  /** Body of a POST request. If omitted, the method is GET. */
+  readonly body?: string;
+  /** Whether the body is a file, which is streamed. */
+  readonly isUpload?: boolean;
+  /** Whether the node needs the network to respond, so that `DOWNLOAD_TIMEOUT_MS` replaces the client timeout. */
+  readonly isSlow?: boolean;
+  /** Returns what is wrong with the body of a successful response, or false if the body is valid. */
+  readonly validate?: (response: string) => string | false;
+}
+
 /** One instance of an external node that is controlled over HTTP. */
 export class HttpInstance extends SupervisedInstance {
   /**
    * The tail of the publish queue. Messages are published sequentially so that the node's IDs match the testbed's IDs.
    */
   private publishQueue: Promise<unknown> = Promise.resolve();
+  /** The outcome of each request whose latest attempt did not succeed, keyed by the description of the request. */
+  private readonly unsuccessful = new Map<string, string>();
 
   /** @param httpAddress The `host:port` address of the node's HTTP API. */
   constructor(
@@ -58,9 +80,13 @@ export class HttpInstance extends SupervisedInstance {
   /** Configures the node's peers and starts polling. Call this method after the node has opened its ports. */
   async initialize(): Promise<void> {
     if (this.init.peers.length > 0) await this.post('/messaging/peers', this.init.peers);
-    // Download errors are ignored here, because the file is later reported as undelivered.
+    // `describeFailedRequests` reports download errors.
     this.processed.table.watchFiles((content, name) => void this.download(content, name).catch(() => {}));
     void this.pollUntilStopped();
+  }
+
+  override describeFailedRequests(): readonly string[] {
+    return [...this.unsuccessful].map(([request, outcome]) => `${this.name}: ${request} ${outcome}`);
   }
 
   override publish(text: string): Promise<number> {
@@ -74,11 +100,7 @@ export class HttpInstance extends SupervisedInstance {
       const name = `file-${this.processed.table.size + 1}.txt`;
       // Give each file its own origin so that its delivery does not wait for earlier files.
       const { given, id } = this.processed.publish(content, time.now, `${this.name}/${name}`);
-      const metahash = await this.call('/datasharing/upload', {
-        method: 'POST',
-        body: withDelayedEof(given),
-        duplex: 'half',
-      });
+      const metahash = await this.call({ path: '/datasharing/upload', body: given, isUpload: true });
       await this.post('/datasharing/naming', [name, metahash]);
       this.processed.addDelivered(given, time.now);
       this.processed.table.addFile(given, name);
@@ -133,54 +155,109 @@ export class HttpInstance extends SupervisedInstance {
   }
 
   private async read(): Promise<void> {
-    const response = await this.call('/registry/messages');
-    const messages = parseMessages(response);
-    const explanation = `the response to /registry/messages is not a list of messages: ${response.slice(0, 100)}`;
-    if (messages === undefined)
-      throw programFailedError(this.name, { reason: explanation, lines: await this.printed() });
-    this.processed.addProcessed(messages, this.init.time.now);
+    let messages: readonly JsonMessage[] | undefined;
+    const validate = (response: string) => {
+      messages = parseMessages(response);
+      return messages === undefined && 'is not a list of messages';
+    };
+    await this.call({ path: '/registry/messages', validate });
+    this.processed.addProcessed(messages ?? [], this.init.time.now);
   }
 
   /** Searches for a file until it is found, then makes one attempt to download it. */
   private async download(content: MessageKey, name: string): Promise<void> {
     if (this.processed.has(content)) return;
-    const search = { Pattern: `^${name}$`, Budget: SEARCH_BUDGET, Timeout: `${SEARCH_TIMEOUT_MS}ms` };
-    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIMEOUT_MS)).includes(name))
-      this.ending.throwIfAborted();
-    const metahash = await this.call(`/datasharing/naming?name=${name}`, {}, DOWNLOAD_TIMEOUT_MS);
-    const downloaded = await this.call(`/datasharing/download?key=${metahash}`, {}, DOWNLOAD_TIMEOUT_MS);
-    if (downloaded === content) this.processed.addDelivered(content, this.init.time.now);
+    const search: HttpRequest = {
+      path: '/datasharing/searchAll',
+      body: JSON.stringify({ Pattern: `^${name}$`, Budget: SEARCH_BUDGET, Timeout: `${SEARCH_TIMEOUT_MS}ms` }),
+      isSlow: true,
+      validate: (response) => !response.includes(name) && 'does not list the file',
+    };
+    while ((await this.send(search)).isInvalid) this.ending.throwIfAborted();
+    const metahash = await this.call({
+      path: `/datasharing/naming?name=${name}`,
+      isSlow: true,
+      validate: (response) => response === '' && 'is not the metahash of the file',
+    });
+    await this.call({
+      path: `/datasharing/download?key=${metahash}`,
+      isSlow: true,
+      validate: (response) => response !== content && 'differs from the uploaded file',
+    });
+    this.processed.addDelivered(content, this.init.time.now);
   }
 
-  private post(path: string, body: unknown, timeout?: number): Promise<string> {
-    return this.call(path, { method: 'POST', body: JSON.stringify(body) }, timeout);
+  private post(path: string, body: unknown): Promise<string> {
+    return this.call({ path, body: JSON.stringify(body) });
+  }
+
+  /** Like `send`, but returns the response body and also throws PROGRAM_FAILED if that body is invalid. */
+  private async call(request: HttpRequest): Promise<string> {
+    const { text, isInvalid } = await this.send(request);
+    if (isInvalid) throw await this.createError(describeRequest(request));
+    return text;
   }
 
   /**
-   * Sends an HTTP request to the node and returns the response body.
+   * Sends an HTTP request to the node and records the outcome.
    *
-   * @throws PROGRAM_FAILED if the request fails or times out, or CLOSED if the node has stopped.
+   * @throws PROGRAM_FAILED if the node rejects the request or does not respond, or CLOSED if the node has stopped.
    */
-  private async call(path: string, request: RequestInit = {}, timeout = this.clientTimeout): Promise<string> {
+  private async send(request: HttpRequest): Promise<{ readonly text: string; readonly isInvalid: boolean }> {
+    const { path, body, isUpload, isSlow, validate } = request;
+    const { unsuccessful } = this;
+    const described = describeRequest(request);
+    const timeout = isSlow ? DOWNLOAD_TIMEOUT_MS : this.clientTimeout;
     const signal = AbortSignal.any([this.ending, AbortSignal.timeout(timeout)]);
+    if (isSlow && !unsuccessful.has(described)) unsuccessful.set(described, 'got no response before the run ended');
     try {
-      const response = await fetch(`http://${this.httpAddress}${path}`, { ...request, signal });
+      const response = await fetch(`http://${this.httpAddress}${path}`, {
+        ...(body !== undefined && { method: 'POST', body: isUpload ? withDelayedEof(body) : body, duplex: 'half' }),
+        signal,
+      });
       const text = await response.text();
-      if (response.ok) return text;
-      throw new Error(`request to ${path} failed with status ${response.status}: ${text.trim()}`);
+      const problem = response.ok && (validate?.(text) ?? false);
+      if (response.ok && problem === false) unsuccessful.delete(described);
+      else
+        unsuccessful.set(
+          described,
+          `returned status ${response.status} with ${describeBody(text)}${problem === false ? '' : `, which ${problem}`}`,
+        );
+      if (response.ok) return { text, isInvalid: problem !== false };
     } catch (error) {
       this.ending.throwIfAborted();
-      const hasTimedOut = signal.aborted;
+      // Go closes the connection and logs a message when an HTTP handler panics.
       const lines = await this.printed();
-      // Only connection errors have a `cause`. Go closes the connection and logs a message when an HTTP handler panics.
-      const { message, cause } = error as Error;
       const panics = lines.flatMap(({ text }) => /http: (panic) serving \S+(: .*)/.exec(text)?.slice(1).join('') ?? []);
-      const unanswered = `no response to ${path}`;
-      const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
-      const explanation = hasTimedOut ? `${unanswered} within ${timeout / 1_000} s` : reason;
-      throw programFailedError(this.name, { reason: explanation, lines, timedOut: hasTimedOut });
+      const reason = panics.at(-1) ?? (((error as Error).cause ?? error) as Error).message;
+      unsuccessful.set(described, `got no response${signal.aborted ? ` within ${timeout / 1_000} s` : `: ${reason}`}`);
     }
+    throw await this.createError(described, signal.aborted);
   }
+
+  private async createError(request: string, timedOut = false): Promise<PeersterError> {
+    const reason = `${request} ${this.unsuccessful.get(request)}`;
+    return programFailedError(this.name, { reason, lines: await this.printed(), timedOut });
+  }
+}
+
+function describeRequest({ path, body }: HttpRequest): string {
+  return body === undefined ? `GET ${excerpt(path)}` : `POST ${path} with ${describeBody(body)}`;
+}
+
+function describeBody(body: string): string {
+  return body.trim() === '' ? 'an empty body' : `body ${excerpt(body)}`;
+}
+
+/** Returns the beginning of a text as a single printable line. */
+function excerpt(text: string): string {
+  const line = escapeInvisible(
+    text
+      .slice(0, MAX_QUOTED_BODY_CHARS)
+      .trim()
+      .replaceAll(/\s*\n\s*/g, ' '),
+  );
+  return text.length > MAX_QUOTED_BODY_CHARS ? `${line}…` : line;
 }
 
 /**

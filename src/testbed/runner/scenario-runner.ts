@@ -253,7 +253,10 @@ export class ScenarioRunner {
     const wasKilled =
       [...this.engine.names.keys()].some((node) => this.engine.externalNode?.(node)?.wasKilled) || undefined;
     const recordedRun = this.recordedRun(() => report);
-    const assertionResults = this.scenario.assertions.map((assertion) => checkAssertion(assertion, recordedRun));
+    const checked = this.scenario.assertions.map((assertion) => checkAssertion(assertion, recordedRun));
+    // A program failure already explains the failed assertions.
+    const isExplained = failures.length + crashes.length + exited.length > 0;
+    const assertionResults = isExplained ? checked : withFailedRequests(checked, this.engine);
     return {
       report,
       assertionResults,
@@ -383,6 +386,24 @@ export class ScenarioRunner {
   private upNodes(): number[] {
     return this.engine.names.map((_, node) => node).filter((node) => this.engine.state(node) === 'up');
   }
+}
+
+/** Maximum number of failed requests to quote. The nodes of a network usually fail in the same way. */
+const MAX_QUOTED_REQUESTS = 2;
+
+/** Appends the requests that external nodes failed to serve to the first failed assertion, as its likely cause. */
+function withFailedRequests(
+  results: CheckedReport['assertionResults'],
+  engine: Engine,
+): CheckedReport['assertionResults'] {
+  const failed = results.find(({ passed }) => !passed);
+  if (failed === undefined) return results;
+  const requests = engine.names.flatMap((_, node) => engine.externalNode?.(node)?.describeFailedRequests() ?? []);
+  const omitted = requests.splice(MAX_QUOTED_REQUESTS).length;
+  const measured = [failed.measured, ...requests, ...(omitted === 0 ? [] : [`other failed requests: ${omitted}`])].join(
+    '; ',
+  );
+  return results.map((each) => (each === failed ? { ...each, measured } : each));
 }
 
 /** Describes the nodes that exited unexpectedly and are still down. Only the first node's last output is included. */
