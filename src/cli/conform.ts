@@ -25,7 +25,13 @@ import { plainText } from '../testbed/report/terminal/board.js';
 import { paint } from '../testbed/report/terminal/display.js';
 import { withBuiltPrograms } from '../testbed/runner/open-network.js';
 import type { CourseYear } from '../testbed/scenario/courses/years.js';
-import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
+import {
+  formatOptions,
+  formatShellWord,
+  quoteShellWord,
+  splitShellWords,
+  withDefaultCourseCommands,
+} from '../testbed/scenario/programs/commands.js';
 import {
   courseOfProgram,
   DEFAULT_PROGRAM,
@@ -38,10 +44,12 @@ import { splitFailureMessage } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
   applyAndPrintRecipes,
+  BUILD_HELP,
   checkSandboxAvailable,
   parseCommandWords,
   readIsolationPayload,
   rerunIsolated,
+  resolveAutoBuild,
   resolveProgramFiles,
 } from './external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
@@ -69,6 +77,9 @@ failed, or nothing could be tested; 2 usage error.
 
 See docs/guides/conformance.md for details of the checks.`;
 
+const DEFAULT_PROFILE: CourseProfile = { ack: 1_000, antiEntropy: 1_000 };
+const DEFAULT_ATTEMPTS = 3;
+
 const INTERFACE_HELP =
   'node interface: sockets or stdio; with stdio, checks run in virtual time unless they require sockets (default: sockets)';
 
@@ -88,6 +99,7 @@ export const conformCommand = commanderCommand((io: Io) =>
       "command that runs the node's client (default: peerster client, which only works with peerster node)",
     )
     .option('--directory <dir>', 'program directory; each node and its client run in a separate copy of it')
+    .option('--build <command>', BUILD_HELP)
     .option(
       '--sandbox',
       'run the node and client in a sandbox, with access only to the loopback interface and a copy of the program directory (Linux only)',
@@ -97,7 +109,7 @@ export const conformCommand = commanderCommand((io: Io) =>
         '--profile <profile>',
         'timeouts that the node uses, given as a course year (2018 or 2019) or in seconds (for example 10 or ack=1,anti-entropy=10)',
       )
-        .default({ ack: 1_000, antiEntropy: 1_000 } satisfies CourseProfile, '1')
+        .default(DEFAULT_PROFILE, '1')
         .argParser(parseProfile),
     )
     .option(
@@ -109,7 +121,7 @@ export const conformCommand = commanderCommand((io: Io) =>
       '--attempts <number>',
       'number of failed attempts before a requirement is reported as failed',
       integerParser(1, 20),
-      3,
+      DEFAULT_ATTEMPTS,
     )
     .option('--jobs <number>', 'number of checks to run in parallel', integerParser(1, 64), 6)
     .addOption(interfaceOption(INTERFACE_HELP, 'sockets', 'stdio'))
@@ -118,7 +130,7 @@ export const conformCommand = commanderCommand((io: Io) =>
     .option('--json <file>', 'write the results as JSON (use - for standard output)')
     .option('--junit <file>', 'write the results as JUnit XML')
     .addHelpText('after', EXAMPLES)
-    .action((command: string[], flags: ConformFlags) => conform(command, flags, io)),
+    .action((command: string[], flags: ConformFlags) => conform(command, { ...flags, command }, io)),
 );
 
 /**
@@ -131,6 +143,7 @@ async function conform(command: readonly string[], flags: ConformFlags, io: Io):
   const { directory, sandbox = false } = flags;
   if (directory !== undefined && statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new UsageError(`invalid --directory value "${directory}": no such directory`);
+  if (directory === undefined && flags.build !== undefined) throw new UsageError('--build requires --directory');
   const program = createProgram(command, flags);
   if (directory !== undefined || sandbox) return buildAndCheck(program, flags, io);
   if (command.length === 0)
@@ -150,7 +163,10 @@ async function check(command: readonly string[], program: ExternalProgram, flags
   const results = await runChecks(harnessOptions, flags, io);
   const format = process.stdout.isTTY && allowsColor(io) ? paint : plainText;
   if (flags.json !== '-')
-    for (const line of formatConformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
+    for (const line of formatConformanceReport(results, flags.verbose === true, (only) =>
+      formatRetestCommand(only, flags),
+    ))
+      io.out(`${format(line)}\n`);
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
   const failed = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
@@ -159,6 +175,27 @@ async function check(command: readonly string[], program: ExternalProgram, flags
   if (reasons.length > 0) throw new Error(reasons.join('; '));
   if (results.requirements.every(({ state }) => state === 'skipped'))
     throw new Error(`no requirements could be tested: ${results.requirements[0]?.note ?? 'none were selected'}`);
+}
+
+/** Formats the command line that repeats this run with another value for --only. */
+function formatRetestCommand(only: string, flags: ConformFlags): string {
+  const { command, directory, build, client, sandbox, strict, interface: connection } = flags;
+  const { year, ack, antiEntropy } = flags.profile;
+  const profile =
+    flags.profile === DEFAULT_PROFILE ? undefined : (year ?? `ack=${ack / 1_000},anti-entropy=${antiEntropy / 1_000}`);
+  const attempts = flags.attempts === DEFAULT_ATTEMPTS ? undefined : flags.attempts;
+  const options = formatOptions({
+    only,
+    profile,
+    attempts,
+    strict,
+    directory,
+    build,
+    client,
+    sandbox,
+    interface: connection,
+  });
+  return `peerster conform${options}${command.length === 0 ? '' : ` -- ${command.map(formatShellWord).join(' ')}`}`;
 }
 
 async function runChecks(harnessOptions: HarnessOptions, flags: ConformFlags, io: Io): Promise<ConformanceResult> {
@@ -183,7 +220,8 @@ async function buildAndCheck(program: ExternalProgram, flags: ConformFlags, io: 
   const isolated = readIsolationPayload(io) as ExternalProgram | undefined;
   if (isolated !== undefined) return checkInProcess(isolated);
   if (program.isSandboxed) checkSandboxAvailable();
-  return withBuiltPrograms(applyAndPrintRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
+  const programs = await resolveAutoBuild([{ nodes: ['*'], program }]);
+  return withBuiltPrograms(applyAndPrintRecipes(programs, io), io.stopSignal(), async ([first]) => {
     const { program: built } = first as ProgramAssignment;
     if (!courseOfProgram(built).usesPeersterProtocol)
       throw new UsageError(`${UNSUPPORTED_COURSE_MESSAGE}; use "peerster network run" instead`);
@@ -192,19 +230,26 @@ async function buildAndCheck(program: ExternalProgram, flags: ConformFlags, io: 
 }
 
 function createProgram(command: readonly string[], flags: ConformFlags): ExternalProgram {
-  const { directory = '.', client, sandbox = false, interface: connection = 'sockets' } = flags;
+  const { directory = '.', build, client, sandbox = false, interface: connection = 'sockets' } = flags;
+  const node = command.length === 0 ? undefined : parseCommandWords(command).map(quoteShellWord).join(' ');
   return {
     ...DEFAULT_PROGRAM,
     interface: connection,
-    node: parseCommandWords(command).map(quoteShellWord).join(' '),
-    client,
-    directory: resolve(directory),
+    ...withDefaultCourseCommands({
+      directory: resolve(directory),
+      build: build === undefined ? [] : [build],
+      node,
+      client,
+    }),
     isSandboxed: sandbox,
   };
 }
 
 /** The options of `peerster conform`. */
 interface ConformFlags extends Omit<ConformanceOptions, 'onProgress'> {
+  /** The node command, as given on the command line. */
+  readonly command: readonly string[];
+  readonly build?: string;
   readonly client?: string;
   readonly profile: CourseProfile;
   readonly json?: string;

@@ -61,6 +61,20 @@ export function applyAndPrintRecipes(
   });
 }
 
+export const BUILD_HELP =
+  'shell command that builds the program before any node starts, or "auto" to detect how to build the given commands, as peerster grade does';
+
+/** Replaces the build command `auto` with the commands that the grader would run for the same program. */
+export async function resolveAutoBuild(programs: readonly ProgramAssignment[]): Promise<readonly ProgramAssignment[]> {
+  const isAuto = ({ build }: ExternalProgram) => build.join() === 'auto';
+  if (!programs.some(({ program }) => isAuto(program))) return programs;
+  const { prepare } = await import('../coursework/grader/grading-queue.js');
+  return programs.map(({ nodes, program }) => ({
+    nodes,
+    program: isAuto(program) ? prepare({ ...program, build: [] }).program : program,
+  }));
+}
+
 /**
  * Returns the words of a command that was passed as arguments. A single argument is split as a quoted command line,
  * unless it is the path of an existing file, which may contain spaces.

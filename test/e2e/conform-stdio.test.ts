@@ -3,7 +3,9 @@
 // pass, and each mutant must violate the expected requirement.
 
 import { beforeAll, describe, expect, test } from 'vitest';
+import { parseRequirements } from '../../src/cli/conform.js';
 import { createHarnessOptions } from '../../src/coursework/conformance/harness/harness.js';
+import { getRetestSelection } from '../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
 import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
@@ -42,9 +44,14 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
     directory = buildGoNode();
   });
 
-  function checkNode(flag: string, only?: Requirement, client?: string): Promise<ConformanceResult> {
+  function checkNode(flag: string, only?: string, client?: string): Promise<ConformanceResult> {
     const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `${directory}/Peerster ${flag}`, client } as const;
-    const options = { only: only && new Set([only]), jobs: 1, attempts: 3, strict: only !== undefined };
+    const options = {
+      only: only === undefined ? undefined : parseRequirements(only),
+      jobs: 1,
+      attempts: 3,
+      strict: only !== undefined,
+    };
     return runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
 
@@ -89,6 +96,28 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
       },
     );
   });
+
+  test.each(['reports-malformed', 'dumps-invalid'])(
+    'the diagnostics of the variant "%s" for invalid input violate no output requirement',
+    async (variant) => {
+      const { requirements } = await checkNode(`-variant=${variant}`);
+      const violated = requirements.filter(({ requirement, evidence }) => requirement.startsWith('O') && evidence);
+      expect(violated).toEqual([]);
+    },
+  );
+
+  test.each(['peers-with-blanks', 'fields-in-another-order', 'hop-limit-stays', 'crashes-at-a-malformed-datagram'])(
+    'every violation by the mutant %s recurs with the same evidence if only its retest selection is checked',
+    async (mutant) => {
+      const violated = (await checkNode(`-mutant=${mutant}`)).requirements.filter(({ evidence }) => evidence);
+      expect(violated).not.toEqual([]);
+      for (const result of violated) {
+        const { requirements } = await checkNode(`-mutant=${mutant}`, getRetestSelection(result));
+        const again = requirements.find(({ requirement }) => requirement === result.requirement);
+        expect(again?.evidence).toEqual(result.evidence);
+      }
+    },
+  );
 
   test('two conformance runs of the same node produce identical results and evidence', async () => {
     const [first, again] = [await checkNode('-mutant=coin-always-heads'), await checkNode('-mutant=coin-always-heads')];

@@ -21,7 +21,7 @@ import { findProgramProblems } from '../../testbed/scenario/programs/program-che
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { describeTopologies } from '../../testbed/scenario/topology/registry.js';
 import { collectValues, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
-import { isPath, resolveProgramFiles } from '../external-programs.js';
+import { BUILD_HELP, isPath, resolveProgramFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
 /**
@@ -146,7 +146,7 @@ export function addProgramOptions(parser: Parser): Parser {
       '--client <command>',
       'command that runs the client of the external node, for example ./client/client; placeholders work as in --node',
     )
-    .option('--build <command>', 'shell command that builds the program, run once before any node starts')
+    .option('--build <command>', BUILD_HELP)
     .option(
       '--directory <dir>',
       'directory of the external program; each node runs in its own copy, and the commands for course submissions are detected automatically (see docs/guides/external-nodes.md)',

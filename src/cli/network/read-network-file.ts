@@ -40,6 +40,7 @@ import { parseNodeList } from '../../testbed/scenario/yaml/parts/network.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
+import { resolveAutoBuild } from '../external-programs.js';
 import { type Io, readInput, UsageError, withUsageErrors } from '../io.js';
 import { formatProgramFlags, type ProgramFlags, resolveProgramAssignments } from './options.js';
 
@@ -188,8 +189,8 @@ function readSource(directory: string, path: string, sources: InputFile[]): Uint
  * Applies --attach and the external node options to a scenario. The default engine depends on which interface the
  * external programs use.
  */
-function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
-  const programs = resolveProgramAssignments(flags, scenario.programs);
+async function applyFlags(scenario: Scenario, flags: ScenarioFlags): Promise<Scenario> {
+  const programs = await resolveAutoBuild(resolveProgramAssignments(flags, scenario.programs));
   const attached = readAttachedNodes(flags, programs);
   if (flags.attach !== undefined) return { ...scenario, engine: 'attached', attached };
   return programs.length === 0 ? scenario : { ...scenario, engine: defaultEngineFor(programs), programs };

@@ -29,15 +29,20 @@ const MAX_DETAILED_FAILURES = 3;
  * the suggested next step.
  *
  * @param isVerbose Whether to show all evidence and one table row per requirement.
+ * @param formatCommand Returns the command that repeats this run with the given value for --only.
  */
-export function formatConformanceReport(result: ConformanceResult, isVerbose: boolean): readonly Line[] {
+export function formatConformanceReport(
+  result: ConformanceResult,
+  isVerbose: boolean,
+  formatCommand?: (only: string) => string,
+): readonly Line[] {
   const { failures, requirements } = result;
   const failed = getFailedResults(requirements);
   const shown = isVerbose ? failed : failed.slice(0, MAX_DETAILED_FAILURES);
   const table = isVerbose ? requirementTable(requirements) : sectionLines(requirements);
   return [
     ...failures.flatMap(failureLines),
-    ...shown.flatMap((each) => violationLines(each, isVerbose)),
+    ...shown.flatMap((each) => violationLines(each, isVerbose, formatCommand?.(getRetestSelection(each)))),
     ...table,
     ...(table.length === 0 ? [] : [[span('')]]),
     countLine(requirements),
@@ -56,6 +61,7 @@ function failureLines(failure: string): readonly Line[] {
 function violationLines(
   { requirement, description, evidence }: RequirementResult,
   isVerbose: boolean,
+  command: string | undefined,
 ): readonly Line[] {
   const head: Line = [
     span('FAILED  ', 'cut'),
@@ -65,7 +71,13 @@ function violationLines(
     evidence === undefined
       ? []
       : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : DEFAULT_MAX_EVIDENCE_ENTRIES);
-  return [head, ...lines.map((line): Line => [span(`  ${escapeUnprintable(line)}`)]), [span('')]];
+  const retest = command === undefined ? [] : [[span(`  retest    ${command}`)]];
+  return [head, ...lines.map((line): Line => [span(`  ${escapeUnprintable(line)}`)]), ...retest, [span('')]];
+}
+
+/** Returns the value for `peerster conform --only` that repeats the check in which a requirement was violated. */
+export function getRetestSelection({ requirement, evidence }: RequirementResult): string {
+  return evidence?.observedDuring === undefined ? requirement : `${requirement},${evidence.observedDuring}`;
 }
 
 function countLine(results: readonly RequirementResult[]): Line {
@@ -206,8 +218,7 @@ export function suggestNextStep({ failures, requirements: results }: Conformance
   if (failures.length > 0)
     return 'fix the program failure first, because it can hide other problems; see the output above';
   const [failed] = getFailedResults(results);
-  if (failed !== undefined)
-    return `fix ${failed.requirement} first; see ${formatDocLinks(failed.requirement)}${results.length === 1 ? '' : ` (retest with --only ${failed.requirement})`}`;
+  if (failed !== undefined) return `fix ${failed.requirement} first; see ${formatDocLinks(failed.requirement)}`;
   const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
   if (tested.size === 0) return 'see docs/guides/conformance.md for how to start a node and its client';
   const [untested] = getUntestedResults(results);

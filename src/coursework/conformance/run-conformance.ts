@@ -4,6 +4,9 @@
 // new node and seed, and a requirement fails only if it is violated repeatedly and never passes. Attempts whose timing
 // was distorted by an overloaded machine are discarded. The exception is a crash of the node or its client, which is
 // reported without retries.
+//
+// A check can report only its own requirements and the passive ones, so that the input for one requirement cannot make
+// another fail. Each attempt has its own process, ports and directory, so checks do not affect each other.
 
 import { setTimeout } from 'node:timers/promises';
 import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
@@ -287,7 +290,7 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
   } catch (error) {
     const entries = harness.transcript;
     if (error instanceof InconclusiveError) {
-      const violated = harness.hasStarted && harness.exitReason !== undefined ? check.violatedByCrash : undefined;
+      const violated = harness.exitReason === undefined ? undefined : harness.violatedByCrash;
       const crash =
         violated &&
         ([violated, createEvidence('the node to keep running', entries, undefined, harness.exitReason)] as const);
@@ -324,13 +327,19 @@ interface CheckOutcome {
 
 /** Creates the result of an attempt, including the passive violations in the attempt's transcript. */
 function createAttempt(
-  { setup }: Check,
+  { setup, requirements }: Check,
   harness: Harness,
   { passed = harness.passed, violation, unchecked, window = Infinity }: CheckOutcome,
 ): CheckAttempt {
   const { transcript: entries, failures, hasStarted, lag } = harness;
-  const passive = findPassiveViolations(entries, harness.address, setup?.hasUnusualInput === true);
-  const violations = new Map(violation === undefined ? passive : [...passive, violation]);
+  const hasUnusualInput = setup?.hasUnusualInput === true;
+  const found = [...findPassiveViolations(harness, hasUnusualInput), ...(violation === undefined ? [] : [violation])];
+  const violations = new Map<Requirement, CheckEvidence>();
+  for (const [requirement, evidence] of found) {
+    if (requirement in requirements) violations.set(requirement, evidence);
+    else if (requirement in PASSIVELY_CHECKED_REQUIREMENTS && !hasUnusualInput)
+      violations.set(requirement, { ...evidence, observedDuring: Object.keys(requirements)[0] as Requirement });
+  }
   const received = entries.flatMap((entry) => (entry.kind === 'received' ? [entry.bytes] : []));
   return {
     passed: new Set([...passed].filter((requirement) => !violations.has(requirement))),
@@ -348,15 +357,10 @@ function createAttempt(
 }
 
 /** Returns the evidence for the first violation of each passive requirement in a transcript. */
-function findPassiveViolations(
-  entries: readonly TranscriptEntry[],
-  address: string,
-  hasUnusualInput: boolean,
-): ReadonlyMap<Requirement, CheckEvidence> {
+function findPassiveViolations(harness: Harness, hasUnusualInput: boolean): ReadonlyMap<Requirement, CheckEvidence> {
+  const { transcript: entries, address } = harness;
   const violations = new Map<Requirement, CheckEvidence>();
-  const wellFormed = findRequirementsWithValidOutput(
-    entries.flatMap((entry) => (entry.kind === 'line' ? entry.text : [])),
-  );
+  const wellFormed = findRequirementsWithValidOutput(harness.lines());
   for (const [i, entry] of entries.entries()) {
     for (const [requirement, expected] of findEntryViolations(entry, address, hasUnusualInput)) {
       if (!violations.has(requirement) && !wellFormed.has(requirement))
@@ -534,6 +538,8 @@ export interface CheckEvidence extends Partial<DescribedDatagram> {
   readonly actual: string;
   /** Transcript entries that lead up to the violation, oldest first. */
   readonly entries: readonly EvidenceEntry[];
+  /** For a passive requirement, a requirement whose check must run to reproduce the violation. */
+  readonly observedDuring?: Requirement;
 }
 
 /**

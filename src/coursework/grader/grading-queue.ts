@@ -438,7 +438,7 @@ async function buildAndRun(
  * Detects any commands that the instructor did not specify, and returns the program with descriptions of its build
  * steps. If the instructor's node or client command refers to a file that is missing, the build will fail.
  */
-function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
+export function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   let { program, steps }: ReturnType<typeof applyRecipe> = { program: given, steps: [] };
   try {
     if (given.build.length > 0) program = withDependencies(given);

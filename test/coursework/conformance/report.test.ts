@@ -70,7 +70,7 @@ describe('conformance reports', () => {
       '',
       '1 passed, 1 failed, 2 not tested',
       'not tested  2 not required by the course (use --verbose to see the reasons)',
-      'next        fix G5 first; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md (retest with --only G5)',
+      'next        fix G5 first; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md',
     ]);
   });
 
@@ -219,7 +219,7 @@ describe('suggestNextStep', () => {
     expect(suggestNextStep(passing(...names))).toBe(step);
   });
 
-  test('suggestNextStep links to the documentation and omits the retest hint if the only selected requirement fails', () => {
+  test('suggestNextStep links to the documentation of a failed requirement', () => {
     expect(suggestNextStep({ failures: [], requirements: [makeResult('G2', 'failed')] })).toBe(
       'fix G2 first; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md',
     );

@@ -274,7 +274,7 @@ function describeFailure({ scenario, runs }: StrategyRuns): string {
 function formatReplayCommand(file: string, strategy: StrategyRuns, flags: ResolvedRunFlags): string {
   const { seed } = findFirstFailedRun(strategy);
   const alone = flags.compare === undefined ? flags : { ...flags, compare: undefined, strategy: strategy.title };
-  return `to reproduce the first failure, run: ${formatRunCommand(file, seed, alone)}`;
+  return `to reproduce the first failure, ${file === '-' ? 'pass the same standard input to' : 'run'}: ${formatRunCommand(file, seed, alone)}`;
 }
 
 /**

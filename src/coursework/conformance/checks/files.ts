@@ -42,11 +42,12 @@ const serveBlocksCheck: Check = {
     harness.markPassed('F2');
     for (const hash of UNALIGNED_FILE.hashes) await requestBlock(harness, ann, UNALIGNED_FILE, hash, 'F1');
     harness.markPassed('F1', 'F3');
-    const mark = ann.received.length;
-    ann.send(dataRequest('Ann', harness.name, 9, new Uint8Array(32).fill(7)));
     await harness.runClient({ file: 'even.bin' });
     await requestBlock(harness, ann, ALIGNED_FILE, ALIGNED_FILE.metahash, 'F6');
     harness.markPassed('F6');
+    const mark = ann.received.length;
+    ann.send(dataRequest('Ann', harness.name, 9, new Uint8Array(32).fill(7)));
+    await harness.wait(SETTLE_TIME_MS);
     const unexpected = ann.packets(mark).find((packet) => packet.kind === 'dataReply' && packet.hashValue[0] === 7);
     if (unexpected !== undefined) throw new ViolationError('F15', 'no reply to a request for an unknown hash');
   },
@@ -98,7 +99,6 @@ const downloadCheck: Check = {
     B4: 'A node must keep running if it receives the final DataReply twice.',
   },
   needsSockets: true,
-  violatedByCrash: 'B4',
   async run(harness) {
     const ann = harness.peer(0);
     await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
@@ -125,6 +125,7 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
   await harness.runClient({ file: name, request: file.metahashHex, dest: 'Ann' });
   const hasRequest = () => ann.packetsOf('dataRequest', mark).length > 0;
   await harness.expect('F10', 'a DataRequest sent to the next hop toward Ann', hasRequest);
+  harness.violatedByCrash = 'B4';
   const result = await waitForDownload(
     harness,
     join(harness.directory, '_Downloads', name),

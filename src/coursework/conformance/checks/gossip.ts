@@ -9,7 +9,6 @@ const rumorIdCheck: Check = {
   requirements: {
     G1: 'A node must assign consecutive IDs, starting at 1, to its client messages and route rumors.',
   },
-  violatedByCrash: 'G1',
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const own = () => syncedPeers.deliveries.map(({ rumor }) => rumor).filter(({ origin }) => origin === harness.name);
@@ -328,26 +327,23 @@ const rumorValidationCheck: Check = {
     I2: 'A node must drop a rumor if its origin is empty or longer than 255 bytes, or if its ID is 0 or 2³² − 1.',
     I4: 'A node must record a rumor in its version vector even if the text of the rumor is empty.',
   },
+  setup: { hasUnusualInput: true },
   async run(harness) {
     const a = harness.peer(0);
-    for (const bad of [
-      rumor('', 1, 'x'),
-      rumor('n'.repeat(256), 1, 'x'),
-      rumor('Bob', 0, 'x'),
-      rumor('Cat', MAX_UINT32, 'x'),
-    ])
-      a.send(bad);
-    const mark = a.received.length;
-    a.send(rumor('Ann', 1, ''));
-    const findAck = () => a.statuses(mark).find((reply) => getNextId(reply, 'Ann') === 2);
-    const reply = await harness.expect(
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello'));
+    a.send(rumor('Ann', 2, ''));
+    const isAcknowledged = () => a.statuses().some((reply) => getNextId(reply, 'Ann') === 3);
+    await harness.expect(
       'I4',
-      ['a Status with next ID 2 for the origin of a route rumor', status([want('Ann', 2)])],
-      findAck,
+      ['a Status that acknowledges the route rumor', status([want('Ann', 3)])],
+      isAcknowledged,
     );
     harness.markPassed('I4');
+    for (const origin of ['', 'n'.repeat(256)]) a.send(rumor(origin, 1, 'x'));
+    for (const id of [0, MAX_UINT32]) a.send(rumor('Bob', id, 'x'));
+    const reply = await harness.sendAndAwaitAck(a, rumor('Ann', 3, 'marker rumor'));
     const bad = reply.want.find(({ identifier }) => identifier !== 'Ann' && identifier !== harness.name);
-    const expected = ['a Status that lists only the origin of the valid rumor', status([want('Ann', 2)])] as const;
+    const expected = ['a Status that lists only the origin of the valid rumors', status([want('Ann', 4)])] as const;
     if (bad !== undefined) throw new ViolationError('I2', expected);
   },
 };

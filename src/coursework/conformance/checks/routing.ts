@@ -125,12 +125,6 @@ export const HOP_LIMIT_CHECK: Check = {
     const isSent = (text: string) => everywhere.some((peer) => findPrivateMessage(peer, text) !== undefined);
     if (isSent('no hops left'))
       throw new ViolationError('M3', 'the node not to forward a private message with hop limit 0');
-    if (last.hopLimit !== 1)
-      throw new ViolationError(
-        'M2',
-        ['the hop limit decremented from 2 to 1', privateMessage('Zoe', 0, 'two hops left', 'Ann', 1)],
-        `hop limit ${last.hopLimit}`,
-      );
     harness.markPassed('M3');
     if (isSent('for the node') || isSent('with hops left'))
       throw new ViolationError('M6', 'the node not to forward messages that are addressed to it');
@@ -149,7 +143,6 @@ const privateSendCheck: Check = {
   },
   async run(harness) {
     const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.tryClient({ text: 'to Absent', dest: 'Absent' });
     await sendAnnRumor(harness, a, 1);
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
     const received = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
@@ -161,6 +154,8 @@ const privateSendCheck: Check = {
     harness.markPassed('M1', 'M2');
     if (received.id !== 0) throw new ViolationError('M8', ['ID 0', expectedPacket], `ID ${received.id}`);
     harness.markPassed('M8');
+    await harness.tryClient({ text: 'to Absent', dest: 'Absent' });
+    await harness.wait(SETTLE_TIME_MS);
     if ([a, b, c].some((peer) => findPrivateMessage(peer, 'to Absent') !== undefined))
       throw new ViolationError('M4', 'no message to be sent to a destination without a route');
   },

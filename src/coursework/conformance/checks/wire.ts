@@ -3,11 +3,9 @@
 import { dataRequest, rumor, status, want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { encode } from '../../../wire/codec.js';
-import { concatFields, messageField, stringField, varintField } from '../fixtures.js';
+import { concatFields, LONG_TEXT, messageField, stringField, varintField } from '../fixtures.js';
 import { type Check, getNextId, type Harness } from '../harness/harness.js';
-import { timingViolation, ViolationError } from '../requirement.js';
-
-const LARGE_PAYLOAD = 'x'.repeat(3_000);
+import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 /** Detects nodes that read past the end of a datagram and decode leftover bytes from an earlier, longer datagram. */
 const staleBufferCheck: Check = {
@@ -16,7 +14,7 @@ const staleBufferCheck: Check = {
   },
   async run(harness) {
     const [a, newcomer] = [harness.peer(0), harness.peer(3)];
-    await harness.sendAndAwaitAck(a, rumor('Ann', 1, LARGE_PAYLOAD));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, LONG_TEXT));
     const mark = a.received.length;
     a.send(rumor('Bob', 1, 'short'));
     const isAcknowledged = () => a.statuses(mark).some((reply) => getNextId(reply, 'Bob') === 2);
@@ -100,9 +98,10 @@ const malformedInputCheck: Check = {
     B6: 'A node must not let IDs near 2³² wrap around.',
   },
   setup: { hasUnusualInput: true },
-  violatedByCrash: 'B1',
   async run(harness) {
     const a = harness.peer(0);
+    await harness.sendAndAwaitAck(a, rumor('Bob', 1, 'hello'));
+    harness.violatedByCrash = 'B1';
     for (const [, bytes] of MALFORMED_DATAGRAMS) a.sendBytes(new Uint8Array(bytes));
     // Every proper prefix of an encoded rumor is malformed.
     const whole = encode(rumor('Cut', 1, 'a message to be truncated'), 'course');
@@ -114,13 +113,8 @@ const malformedInputCheck: Check = {
       throw new ViolationError('W12', 'a Status that does not list the origin of the malformed rumor');
     }
     harness.markPassed('B1', 'W12');
-    const empty = [0, 1, 2].some((number) =>
-      harness
-        .peer(number)
-        .rumors()
-        .some(({ text }) => text === ''),
-    );
-    if (empty) throw new ViolationError('B3', 'no empty message to be sent');
+    const forwarded = harness.peers.flatMap((peer) => peer.rumors()).filter(({ origin }) => origin !== harness.name);
+    if (forwarded.some(({ text }) => text === '')) throw new ViolationError('B3', 'no empty message to be sent');
     harness.markPassed('B3');
     if (getNextId(answer, 'Ann') !== 2)
       throw new ViolationError(
@@ -154,8 +148,8 @@ async function waitUntilResponsive(harness: Harness) {
     );
     if (answer !== undefined) return answer;
   }
-  if (a.statuses(mark).length > 0 || hasProcessed(harness, 'still there?'))
-    throw harness.createMissingAckError(a, mark);
+  if (a.statuses(mark).length > 0)
+    throw new InconclusiveError('the node did not accept a valid rumor after the malformed datagrams');
   throw timingViolation(
     'B1',
     'the node to keep responding after malformed datagrams',
@@ -164,23 +158,15 @@ async function waitUntilResponsive(harness: Harness) {
   );
 }
 
-/**
- * Returns whether the node has printed or forwarded `text`, which proves that the node is alive even if it sent no
- * acknowledgment.
- */
-function hasProcessed(harness: Harness, text: string): boolean {
-  const isForwarded = harness.peers.some((peer) => peer.rumors().some((rumor) => rumor.text === text));
-  return isForwarded || harness.lines().some((line) => line.includes(text));
-}
-
 const unknownHashCheck: Check = {
   requirements: { B4: 'A node must keep running after it receives a request for data that it does not have.' },
-  violatedByCrash: 'B4',
+  setup: { hasUnusualInput: true },
   async run(harness) {
     const a = harness.peer(0);
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello'));
+    harness.violatedByCrash = 'B4';
     for (const bytes of [0, 31, 32, 64]) a.send(dataRequest('Ann', harness.name, 9, new Uint8Array(bytes)));
-    a.send(status([]));
-    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'still there?'));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 2, 'still there?'));
   },
 };
 

@@ -45,8 +45,8 @@ export interface CheckSetup {
   /** Whether to create `SHARED_FILES` in the node's working directory. */
   readonly sharesFiles?: true;
   /**
-   * Whether the check sends nonstandard encodings. If so, the encoding of the node's datagrams is not checked, because
-   * the node may forward the bytes unchanged.
+   * Whether the check sends nonstandard encodings or invalid packets. If so, the passive checks do not apply, because
+   * the node may forward the bytes unchanged or print a diagnostic.
    */
   readonly hasUnusualInput?: boolean;
 }
@@ -58,8 +58,6 @@ export interface Check {
   readonly setup?: CheckSetup;
   /** Whether the check needs features that a stdio node lacks: sockets, flags, a client program or files. */
   readonly needsSockets?: true;
-  /** The requirement to report as violated if the node exits during this check. */
-  readonly violatedByCrash?: Requirement;
   /**
    * Runs the check. Resolves if the node meets all of the check's requirements.
    *
@@ -144,6 +142,8 @@ export abstract class Harness {
   readonly passed = new Set<Requirement>();
   /** Description of how the node exited, or undefined while the node is running. */
   exitReason: string | undefined;
+  /** The requirement that the node violates if it exits. A check sets it when it sends that requirement's input. */
+  violatedByCrash: Requirement | undefined;
   /**
    * Error messages that are recorded if the node exits or the client fails to publish a message. Each message includes
    * the program's last output lines.
