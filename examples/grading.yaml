@@ -18,17 +18,17 @@ networks:
         - { at: 4 s, restart: n3, memory: lost }
       assert: [inOrder, noneLost]
 
-# These points are divided evenly among the requirements in the listed chapters of docs/guides/write-a-node, except
-# those listed below.
-conformance: { points: 40, only: [datagrams, rumors, status, coin, anti-entropy] }
+# Students get feedback on these chapters of docs/guides/write-a-node. Feedback costs no points.
+conformance: [datagrams, rumors, status, coin, anti-entropy]
 
-# Points for individual requirements. A violation in any test forfeits the points.
+# Points for individual requirements and for sections. A violation in any test forfeits the requirement's points.
 requirements:
   G5: 10 # acknowledges every rumor with a Status
-  O8: 0 # the format of the PEERS line is not graded
+  G: 20 # the other gossip requirements
+  A: 10 # anti-entropy
+  S: 10 # simple mode
 
-# If three or more submissions fail with the same message, assume a problem with the grading machine and deduct no
-# points.
-penalizeSharedFailures: false
+# These requirements count as passed for everyone.
+waive: [G16, O8]
 
 rounding: 1

@@ -20,12 +20,10 @@ import {
 } from '../coursework/grader/find-submissions.js';
 import {
   type ClassGrades,
-  formatWaiverNotice,
   type Grade,
   getFirstFailureTitle,
   gradeClass,
   type SubmissionResult,
-  summarizeFailedRequirements,
 } from '../coursework/grader/grade-class.js';
 import {
   belongsToStudent,
@@ -36,7 +34,6 @@ import {
 } from '../coursework/grader/grading-file.js';
 import {
   createUngradedResult,
-  findCommonFailures,
   type GraderOptions,
   GradingQueue,
   getDefaultJobCount,
@@ -94,7 +91,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .argument('<dir...>', 'directories or archives that contain submissions')
     .option(
       '--grading <file>',
-      'grading file that defines the networks, checks and points (default: three networks plus peerster conform)',
+      'grading file that defines the networks, checks and points (default: points from three networks, feedback from peerster conform)',
     )
     .addOption(
       new Option(
@@ -326,11 +323,7 @@ async function reportGrades(directory: string, graded: ClassGrades, io: Io): Pro
   const { writeReports } = await loadReports();
   await writeReports(directory, graded);
   io.out(`\ngrades  ${join(directory, 'grades.csv')} (also grades.xlsx)\nreport  ${join(directory, 'index.html')}\n`);
-  const remarks = [
-    formatWaiverNotice(summarizeFailedRequirements(graded)) ?? [],
-    ...graded.grades.map((grade) => grade.remarks),
-  ].flat();
-  for (const remark of new Set(remarks)) io.out(`warning  ${remark}\n`);
+  for (const remark of new Set(graded.grades.flatMap((grade) => grade.remarks))) io.out(`warning  ${remark}\n`);
   const doubts = new Set(graded.grades.flatMap((grade) => grade.reviewNotes));
   for (const doubt of doubts) {
     const students = graded.grades.flatMap((grade) =>
@@ -371,11 +364,12 @@ async function gradeAll(
   const results = new Map<string, SubmissionResult>();
   for (const { cachedResult: known } of candidates)
     if (known !== undefined && known.isTimedOut !== true) results.set(known.submission, known);
-  const currentResults = () => attributeSharedFailures(submissions, results, grader.grading);
-  const before = currentResults();
-  const remaining = candidates
-    .map((candidate, at) => ({ ...candidate, cachedResult: candidate.cachedResult && before[at] }))
-    .filter(({ cachedResult }) => cachedResult === undefined || shouldRetry(cachedResult));
+  const currentResults = () =>
+    submissions.map((submission) => ({
+      ...(results.get(submission.name) ?? createUngradedResult(submission.name)),
+      participant: getMoodleParticipantId(submission),
+    }));
+  const remaining = candidates.filter(({ cachedResult }) => cachedResult === undefined || shouldRetry(cachedResult));
   const grades = () => gradeClass(grader.grading, currentResults());
   io.out(describeWork(remaining.length, candidates.length - remaining.length, jobs));
   const { writeReports, writeTextReports: writeTexts } = await loadReports();
@@ -401,26 +395,6 @@ async function gradeAll(
     );
   }
   return grades();
-}
-
-/**
- * Returns the results in submission order. If several submissions fail with the same error, the error is blamed on the
- * grader unless `penalizeSharedFailures` is set. This decision is recomputed instead of stored, because each new result
- * can change it.
- */
-function attributeSharedFailures(
-  submissions: readonly Submission[],
-  results: ReadonlyMap<string, SubmissionResult>,
-  { penalizeSharedFailures }: GradingConfig,
-): readonly SubmissionResult[] {
-  const resultOf = ({ name }: Submission) => results.get(name) ?? createUngradedResult(name);
-  const common = penalizeSharedFailures
-    ? []
-    : findCommonFailures(submissions.filter(({ directory }) => directory !== undefined).map(resultOf));
-  return submissions.map((submission) => ({
-    ...(common.find((result) => result.submission === submission.name) ?? resultOf(submission)),
-    participant: getMoodleParticipantId(submission),
-  }));
 }
 
 function describeWork(remaining: number, known: number, jobs: number): string {

@@ -37,7 +37,7 @@ networks:
   - name: line
     points: 8
     network: { nodes: 3, topology: line, workload: { every: 200 ms, messages: 3 }, timeout: 8 s, assert: [inOrder, noneLost] }
-conformance: { points: 8, only: [G2, W5] }
+requirements: { G2: 4, W5: 4 }
 `;
 const MAX_POINTS = 16;
 
@@ -161,7 +161,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
   }, 600_000);
 });
 
-test('if grading is interrupted, submissions that all hit the same build error stay ungraded and are retried next time', async () => {
+test('if grading is interrupted, finished submissions keep their grades, even if they all hit the same build error', async () => {
   const directory = newDirectory();
   for (const name of ['ann', 'bob', 'cleo', 'slow'])
     files({ 'main.go': 'package main', [name]: '' })(join(directory, 'class', name));
@@ -179,13 +179,13 @@ test('if grading is interrupted, submissions that all hit the same build error s
     build,
   ];
   const commands = ['--node', './node {gossip} {name} {peers}', '--client', './send {ui} {text}'];
-  for (const shown of ['3/4', '4 to grade']) {
+  for (const shown of ['3/4', '3 already graded and unchanged, 1 to grade']) {
     const command = new TestProcess(process.execPath, [...argv, ...commands]);
     await command.until(({ stdout }) => stdout.includes(shown));
     expect(await command.stop('SIGINT')).toBe(1);
-    expect(command.stderr).toContain('interrupted after grading 0 of 4 submissions');
+    expect(command.stderr).toContain('interrupted after grading 3 of 4 submissions');
     const totals = Object.values(readCsv(join(directory, 'grades/grades.csv'))).map((cells) => cells.at(-5));
-    expect(totals).toEqual(['', '', '', '']);
+    expect(totals).toEqual(['0', '0', '0', '']);
   }
 }, 60_000);
 
@@ -206,7 +206,7 @@ async function gradeProgram(
   changes: Partial<ExternalProgram>,
   outage = { fault: '', until: 0 },
   writeSubmission: SubmissionWriter = () => {},
-  grading = 'conformance: 1',
+  grading = 'networks: []\nrequirements: { G5: 1 }',
 ) {
   const directory = newDirectory();
   writeSubmission(directory);

@@ -21,24 +21,14 @@ export const COURSEWORK = [
     'if (failures.length > results.length)',
   ],
   ['overloaded-run-deducts-points', 'grader/grade-class.ts', '.filter((run) => !isInvalidatedByOverload(run))', ''],
-  [
-    'waived-requirement-deducts-points',
-    'grader/grade-class.ts',
-    'waived.has(each.requirement) ? 1 : shares[each.outcome]',
-    'shares[each.outcome]',
-  ],
+  ['waived-requirement-deducts-points', 'grader/grade-class.ts', 'grading.waived.has(requirement)', 'false'],
   [
     'half-step-is-rounded-down',
     'grader/grade-class.ts',
     'exact / rounding + 0.5 + 1e-9',
     'exact / rounding + 0.5 - 1e-9',
   ],
-  [
-    'warning-with-own-points-is-not-deducted',
-    'grader/grade-class.ts',
-    "|| (check?.state === 'warning' && hasOwnPoints)",
-    '',
-  ],
+  ['warning-with-own-points-is-not-deducted', 'grader/grade-class.ts', "|| check?.state === 'warning'", ''],
   [
     'stale-student-report-is-not-removed',
     'grader/grade-reports.ts',

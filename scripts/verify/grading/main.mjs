@@ -3,7 +3,8 @@
 //
 // Each submission is a copy of a node in test/fixtures, with or without an injected bug. Half of the submissions have a
 // bug with the 2018 profile, and a fifth with the 2021 profile. Grading is interrupted once and then resumed. The check
-// passes if every correct submission, and no other, receives full points.
+// passes if every correct submission receives full points, and every other submission loses points or has a violation
+// reported.
 //
 //   node scripts/verify/grading/main.mjs [--students=60] [--profile=2018] [--jobs=N]
 //   node scripts/verify/grading/main.mjs --students=10 --profile=2021
@@ -128,9 +129,13 @@ const status = await grade();
 const minutes = (performance.now() - startedAt) / 60_000;
 const grades = readGrades();
 const hasFullPoints = (row) => Number(row.Grade) === 100;
-const incorrect = grades.filter(
-  (row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasFullPoints(row),
+const suites = readFileSync(`${CLASS}/grades/grades.xml`, 'utf8').matchAll(
+  /<testsuite name="([^"]*)"[^>]* failures="[1-9]/g,
 );
+const reported = new Set([...suites].map(([, name]) => name));
+const isGradedCorrectly = (row) =>
+  row['Full name'].startsWith('correct') ? hasFullPoints(row) : !hasFullPoints(row) || reported.has(row['Full name']);
+const incorrect = grades.filter((row) => row.Grade === '' || !isGradedCorrectly(row));
 console.log(
   `${grades.length} submissions in ${minutes.toFixed(1)} minutes, exit statuses ${stopped} and ${status}; ${grades.filter(hasFullPoints).length} received full points; ${incorrect.length} incorrect grades`,
 );

@@ -47,12 +47,12 @@ export function timingViolation(
 }
 
 /**
- * Machine-readable reason why a requirement was not tested. The grader uses the reason to decide how many points to
- * award.
+ * Machine-readable reason why a requirement was not tested. The grader deducts the requirement's points only for
+ * `crashed` (the node or its client failed) and `silent` (the node produced nothing to check).
  */
 export type SkipReason =
   | { readonly kind: 'blocked-by'; readonly requirement: Requirement }
-  | { readonly kind: 'machine-busy' | 'no-placeholder' };
+  | { readonly kind: 'machine-busy' | 'no-client' | 'no-placeholder' | 'crashed' | 'silent' };
 
 /**
  * Error that a check throws if it cannot determine whether the node meets a requirement. The message is shown to the

@@ -70,11 +70,14 @@ export async function runConformance(
   const isMandatory = (requirement: Requirement) =>
     options.strict === true || harnessOptions.deadlines.course.requiredIds.has(requirement);
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
-  const reason = startFailure === undefined ? describeUnknownProtocol(results) : 'the node did not start';
+  const note = startFailure === undefined ? describeUnknownProtocol(results) : 'the node did not start';
   const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>
-    reason === undefined
+    note === undefined
       ? computeRequirementResult(requirement, results, isMandatory(requirement))
-      : createSkippedResult(requirement, '', { note: reason }),
+      : createSkippedResult(requirement, '', {
+          note,
+          reason: { kind: startFailure === undefined ? 'silent' : 'crashed' },
+        }),
   );
   return { failures: startFailure === undefined ? describeFailures(results) : [startFailure], requirements };
 }
@@ -193,6 +196,7 @@ function computeRequirementResult(
   if (results.some((result) => wasInterruptedByFailure(requirement, result)))
     return createSkippedResult(requirement, description, {
       note: 'the node or its client failed before the check finished',
+      reason: { kind: 'crashed' },
     });
   const checkedBy = results.filter(({ check, passed }) => requirement in check.requirements && passed.has(requirement));
   const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
@@ -220,7 +224,12 @@ function wasInterruptedByFailure(requirement: Requirement, { check, failures, pa
  */
 function passedPassively(requirement: Requirement, results: readonly CheckResult[]): boolean {
   if (!(requirement in PASSIVELY_CHECKED_REQUIREMENTS)) return false;
-  return results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
+  return !wasSilent(requirement, results);
+}
+
+/** Returns whether the node printed no known line (for an output requirement) or sent no datagram in these checks. */
+function wasSilent(requirement: Requirement, results: readonly CheckResult[]): boolean {
+  return !results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
 }
 
 const REQUIRES_SOCKETS_NOTE =
@@ -233,14 +242,12 @@ const REQUIRES_SOCKETS_NOTE =
 function getSkipReason(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
   const isPassive = requirement in PASSIVELY_CHECKED_REQUIREMENTS;
   const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
-  const [first] = checkedBy.flatMap(({ unchecked }) => unchecked ?? []);
-  const runsWithoutSockets = CONFORMANCE_CHECKS.every(
-    (check) => !(requirement in check.requirements && check.needsSockets === true),
+  if (checkedBy.length === 0) return { note: UNCHECKED_REQUIREMENTS[requirement] ?? REQUIRES_SOCKETS_NOTE };
+  const [first = { note: 'the node sent no relevant packets and printed no relevant lines' }] = checkedBy.flatMap(
+    ({ unchecked }) => unchecked ?? [],
   );
-  const missing = runsWithoutSockets
-    ? 'the node sent no relevant packets and printed no relevant lines'
-    : REQUIRES_SOCKETS_NOTE;
-  return first ?? { note: UNCHECKED_REQUIREMENTS[requirement] ?? missing };
+  const hasOtherCause = first.reason !== undefined && first.reason.kind !== 'blocked-by';
+  return !hasOtherCause && wasSilent(requirement, checkedBy) ? { ...first, reason: { kind: 'silent' } } : first;
 }
 
 /** The result of running a check once, against a freshly started node. */

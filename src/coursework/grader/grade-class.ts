@@ -1,9 +1,8 @@
 // Computes grades from stored results. This module runs no programs, so changing the points does not require a rerun.
 //
-// A grade has one part for each network, which is scored by its runs, and up to two parts for requirements: those with
-// individually assigned points, and those that share the conformance points. A violated requirement costs its points
-// only once, however many networks and checks reveal it. Anything that could not be tested because of the grading
-// machine counts as passed and is flagged for review.
+// A grade has one part for each network, which is scored by its runs, and one part for the requirements to which the
+// grading file assigns points. All other requirements are feedback. A grade depends only on the submission's own
+// results. Anything that was not observed costs nothing, unless the node's own crash or silence prevented the check.
 import { dirname } from 'node:path';
 import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
@@ -14,36 +13,25 @@ import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
-import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
+import { type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
 import { REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
 import { type ConformanceReport, selectRelevantEntries, sortByGuideOrder } from '../conformance/report.js';
-import type { Requirement } from '../conformance/requirement.js';
+import type { Requirement, SkipReason } from '../conformance/requirement.js';
 import {
   type GradingConfig,
   type GradingScenario,
   getCommandOverrides,
   getRequirementStatement,
-  getSelectedRequirements,
-  pointsByRequirement,
 } from './grading-file.js';
 
-/**
- * Computes the grade of each submission, sorted by name.
- *
- * A requirement that most of the class fails costs no points unless the grading file lists it explicitly, because the
- * assignment may not have included that requirement.
- */
+/** Computes the grade of each submission, sorted by name. */
 export function gradeClass(grading: GradingConfig, results: readonly SubmissionResult[]): ClassGrades {
   const names = new Intl.Collator('en', { numeric: true });
-  const sorted = results.toSorted((one, other) => names.compare(one.submission, other.submission));
-  const gradeAll = (waived: ReadonlySet<Requirement>) =>
-    sorted.map((result) => ({ ...computeGrade(grading, result, waived), remarks: getRemarks(result, results) }));
-  const strict = { grading, grades: gradeAll(new Set()) };
-  const waived = new Set(
-    summarizeFailedRequirements(strict).flatMap(({ requirement, isWaived }) => (isWaived ? requirement : [])),
-  );
-  return waived.size === 0 ? strict : { grading, grades: gradeAll(waived) };
+  const grades = results
+    .toSorted((one, other) => names.compare(one.submission, other.submission))
+    .map((result) => ({ ...computeGrade(grading, result), remarks: getRemarks(result, results) }));
+  return { grading, grades };
 }
 
 /**
@@ -60,39 +48,28 @@ function getRemarks(
     : [`${dirname(submission)} submitted ${length} programs; choose one and enter its grade manually`];
 }
 
-/**
- * Computes the grade of one submission.
- *
- * @param waived Requirements that earn their full points regardless of the outcome.
- */
-function computeGrade(
-  given: GradingConfig,
-  result: SubmissionResult,
-  waived: ReadonlySet<Requirement>,
-): Omit<Grade, 'remarks'> {
+function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grade, 'remarks'> {
   const grading = { ...given, commands: getCommandOverrides(given, result.submission) };
-  const requirements = gradeRequirements(grading, result, waived);
-  const parts = scoreParts(grading, result, requirements);
+  const requirements = gradeRequirements(grading, result);
+  const parts = [
+    ...grading.networks.map((network) => scoreNetwork(network, result)),
+    ...scoreRequirements(requirements),
+  ];
   const problems = getProgramFailures(grading, result);
-  if (result.isGraderFailure === true) {
-    const zeroed = parts.map((part) => ({ ...part, earned: 0, explanation: 'the submission was not graded' }));
+  const unscored = (explanation: string) => ({
+    result,
+    parts: parts.map((part) => ({ ...part, earned: 0, explanation })),
+    requirements: [],
+  });
+  if (result.isGraderFailure === true)
     return {
-      result,
-      parts: zeroed,
+      ...unscored('the submission was not graded'),
       total: undefined,
       failures: [],
-      requirements: [],
       reviewNotes: [result.failure ?? ''],
     };
-  }
-  if (result.failure !== undefined) {
-    const zeroed = parts.map((part) => ({
-      ...part,
-      earned: 0,
-      explanation: 'the submission failed to build or start',
-    }));
-    return { result, parts: zeroed, total: 0, failures: problems, requirements, reviewNotes: [] };
-  }
+  if (result.failure !== undefined)
+    return { ...unscored('the submission failed to build or start'), total: 0, failures: problems, reviewNotes: [] };
   return {
     result,
     parts,
@@ -107,41 +84,30 @@ function computeGrade(
   };
 }
 
-function scoreParts(
-  grading: GradingConfig,
-  result: SubmissionResult,
-  requirements: readonly RequirementGrade[],
-): readonly GradedPart[] {
-  const { own, shared } = allocatePoints(grading, result);
-  return [
-    ...grading.networks.map((network) => scoreNetwork(network, result)),
-    ...(own.size === 0 ? [] : [scoreRequirements('requirements', own, requirements)]),
-    ...((grading.conformance?.points ?? 0) === 0 ? [] : [scoreRequirements('conform', shared, requirements)]),
-  ];
+/** Scores the requirements that carry points. Returns no part if there are none. */
+function scoreRequirements(all: readonly RequirementGrade[]): readonly GradedPart[] {
+  const requirements = all.filter(({ points }) => points > 0);
+  if (requirements.length === 0) return [];
+  const explanation = groupBy(requirements, 'outcome')
+    .map(([outcome, group]) => `${OUTCOME_LABELS[outcome]}: ${joinIds(group)}`)
+    .join('; ');
+  const points = requirements.reduce((sum, each) => sum + each.points, 0);
+  return [{ name: 'requirements', points, earned: points - sumCosts(requirements), explanation }];
 }
 
-function scoreRequirements(
-  name: string,
-  pointValues: ReadonlyMap<Requirement, number>,
-  all: readonly RequirementGrade[],
-): GradedPart {
-  const requirements = all.filter(({ requirement }) => pointValues.has(requirement));
-  const namesOf = (outcome: RequirementGrade['outcome']) =>
-    requirements.flatMap((each) => (each.outcome === outcome ? each.requirement : [])).join(' ');
-  const [failed, untested, blocked] = [namesOf('failed'), namesOf('untested'), namesOf('blocked')];
-  const explanation = [
-    `${requirements.filter(({ outcome }) => outcome === 'passed' || outcome === 'excused').length} of ${requirements.length} requirements passed`,
-    ...(failed === '' ? [] : [`failed: ${failed}`]),
-    ...(untested === '' ? [] : [`not tested: ${untested}`]),
-    ...(blocked === '' ? [] : [`blocked by another failure: ${blocked}`]),
-  ].join('; ');
-  const sum = (amounts: readonly number[]) => amounts.reduce((total, each) => total + each, 0);
-  return {
-    name,
-    points: sum(requirements.map(({ points }) => points)),
-    earned: sum(requirements.map(({ earned }) => earned)),
-    explanation,
-  };
+/** Groups items by the value of one field, in order of first appearance. */
+export function groupBy<T, K extends keyof T>(items: readonly T[], key: K): readonly (readonly [T[K], readonly T[]])[] {
+  const values = new Set(items.map((item) => item[key]));
+  return [...values].map((value) => [value, items.filter((item) => item[key] === value)]);
+}
+
+/** Returns the IDs of the requirements as one string. */
+export function joinIds(requirements: readonly RequirementGrade[], separator = ' '): string {
+  return requirements.map(({ requirement }) => requirement).join(separator);
+}
+
+function sumCosts(requirements: readonly RequirementGrade[]): number {
+  return requirements.reduce((sum, { cost }) => sum + cost, 0);
 }
 
 /** Sums the earned points, rounds half up to a multiple of `rounding`, and caps the total at `maxPoints`. */
@@ -157,17 +123,24 @@ function getReviewNotes(
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly string[] {
-  const excused = requirements.filter(({ outcome }) => outcome === 'excused');
-  const [first] = excused;
+  const excused = requirements.filter(
+    ({ outcome, points, check }) =>
+      outcome === 'untested' && points > 0 && (check === undefined || GRADER_SKIP_REASONS.has(check.reason?.kind)),
+  );
   return [
     ...networks.flatMap(({ name }) => getNetworkReviewNote(name, result) ?? []),
-    ...(first === undefined
-      ? []
-      : [
-          `${excused.map(({ requirement }) => requirement).join(' ')} could not be tested and ${excused.length === 1 ? 'counts' : 'count'} as passed: ${first.note}`,
-        ]),
+    ...groupBy(excused, 'note').map(
+      ([note, group]) => `no points were deducted for ${joinIds(group)}, which could not be tested: ${note}`,
+    ),
   ];
 }
+
+/** Reasons for skipping a check that the instructor can fix. */
+const GRADER_SKIP_REASONS: ReadonlySet<SkipReason['kind'] | undefined> = new Set([
+  'machine-busy',
+  'no-client',
+  'no-placeholder',
+]);
 
 /** The grades of a class, sorted by submission name, and the configuration that produced them. */
 export interface ClassGrades {
@@ -186,7 +159,7 @@ export interface Grade {
    * Problems found in the submission, starting with the most fundamental. Problems that cost no points are listed last.
    */
   readonly failures: readonly GradeFailure[];
-  /** Grades of the requirements that carry points or that failed. */
+  /** Grades of the requirements that carry points or that are reported as feedback. */
   readonly requirements: readonly RequirementGrade[];
   /**
    * One-line notes on anything that could not be tested through no fault of the submission. Such items count as passed.
@@ -211,55 +184,21 @@ export interface RequirementStats {
   readonly failedCount: number;
   /** Number of submissions that either passed or failed the requirement. */
   readonly testedCount: number;
-  /**
-   * Whether no points are deducted for this requirement. A requirement is waived if most of the class fails it and the
-   * grading file does not list it, because it was probably not part of the assignment.
-   */
-  readonly isWaived: boolean;
 }
-
-/**
- * Minimum number of tested submissions for a class-wide failure to be significant. In a smaller sample, a majority may
- * fail by chance.
- */
-const MIN_TESTED_SUBMISSIONS = 5;
 
 /**
  * Returns statistics for each requirement that at least one submission failed, with the most frequent failures first.
  */
-export function summarizeFailedRequirements({ grading, grades }: ClassGrades): readonly RequirementStats[] {
+export function summarizeFailedRequirements({ grades }: ClassGrades): readonly RequirementStats[] {
   const all = grades.flatMap(({ requirements }) => requirements);
-  const failed = new Map(
-    all.filter(({ outcome }) => outcome === 'failed').map(({ requirement, statement }) => [requirement, statement]),
-  );
-  const stats = [...failed].map(([requirement, statement]) => {
-    const outcomes = all.filter((each) => each.requirement === requirement).map(({ outcome }) => outcome);
-    const failedCount = outcomes.filter((outcome) => outcome === 'failed').length;
-    const testedCount = failedCount + outcomes.filter((outcome) => outcome === 'passed').length;
-    const isListed = grading.required.has(requirement) || requirement in grading.requirements;
-    return {
-      requirement,
-      statement,
-      failedCount,
-      testedCount,
-      isWaived: !isListed && testedCount >= MIN_TESTED_SUBMISSIONS && failedCount > testedCount / 2,
-    };
-  });
-  return stats.toSorted((one, other) => other.failedCount - one.failedCount);
-}
-
-/**
- * Returns a notice that lists the waived requirements and explains how to enforce or exclude them in the grading file.
- * Returns undefined if no requirement was waived.
- */
-export function formatWaiverNotice(stats: readonly RequirementStats[]): string | undefined {
-  const names = stats.flatMap(({ requirement, isWaived }) => (isWaived ? requirement : []));
-  if (names.length === 0) return undefined;
-  return (
-    `Most of the class failed ${names.join(', ')}, so no points were deducted. ` +
-    `To deduct points, add "required: [${names.join(', ')}]" to the grading file. ` +
-    `If this was not part of the assignment, add "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }".`
-  );
+  return groupBy(all, 'requirement')
+    .flatMap(([requirement, group]) => {
+      const failed = group.filter(({ outcome }) => outcome === 'failed');
+      const testedCount = failed.length + group.filter(({ outcome }) => outcome === 'passed').length;
+      const [first] = failed;
+      return first ? { requirement, statement: first.statement, failedCount: failed.length, testedCount } : [];
+    })
+    .toSorted((one, other) => other.failedCount - one.failedCount);
 }
 
 /** A problem in a submission, as presented to the student. */
@@ -326,14 +265,14 @@ const MAX_LISTED_VIOLATIONS = 5;
 
 /**
  * Returns one failure for each violated requirement, in the order of docs/guides/write-a-node, followed by the failures
- * for untested requirements.
+ * for prevented checks.
  */
 function getRequirementFailures(
   grading: GradingConfig,
   requirements: readonly RequirementGrade[],
 ): readonly GradeFailure[] {
   const failed = sortByGuideOrder(requirements.filter(({ outcome }) => outcome === 'failed'));
-  const problems = failed.map(({ requirement, statement, points, earned, check, violations }): GradeFailure => {
+  const problems = failed.map(({ requirement, statement, cost, check, violations }): GradeFailure => {
     const [first] = violations;
     const occurrences = violations.map(
       ({ network, seed, violation: { node, description, at } }) =>
@@ -342,7 +281,7 @@ function getRequirementFailures(
     const problem = {
       title: `${requirement} failed: ${statement}`,
       details: truncateOccurrences(occurrences),
-      cost: points - earned,
+      cost,
     };
     if (check?.evidence !== undefined)
       return {
@@ -354,31 +293,22 @@ function getRequirementFailures(
       first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
     return { ...problem, evidence: first === undefined ? [] : listEvidence(first.violation), command };
   });
-  return [...problems, ...getUntestedFailures(grading, requirements)];
+  return [...problems, ...getPreventedFailures(grading, requirements)];
 }
 
-/**
- * Groups the untested requirements that lost points by reason, and returns one failure per reason with the group's
- * total cost.
- */
-function getUntestedFailures(
+/** Returns one failure for each crash or silence that prevented the checks of requirements with points. */
+function getPreventedFailures(
   grading: GradingConfig,
   requirements: readonly RequirementGrade[],
 ): readonly GradeFailure[] {
-  const untested = requirements.filter(({ outcome, points, earned }) => outcome !== 'failed' && earned < points);
-  return [...new Set(untested.map(({ note }) => note))].map((explanation) => {
-    const some = untested.filter(({ note }) => note === explanation);
-    const names = some.map(({ requirement }) => requirement);
-    const details = some.map(({ requirement, statement }) => `${requirement}: ${statement}`);
-    const cost = some.reduce((sum, { points, earned }) => sum + points - earned, 0);
-    return {
-      title: `${explanation}; not tested: ${names.join(' ')}`,
-      details,
-      evidence: [],
-      cost,
-      command: conformCommand(grading, names.join()),
-    };
-  });
+  const prevented = requirements.filter(({ outcome, cost }) => outcome === 'prevented' && cost > 0);
+  return groupBy(prevented, 'note').map(([note, group]) => ({
+    title: `${note}; this prevented the checks of ${joinIds(group)}`,
+    details: group.map(({ requirement, statement }) => `${requirement}: ${statement}`),
+    evidence: [],
+    cost: sumCosts(group),
+    command: conformCommand(grading, joinIds(group, ',')),
+  }));
 }
 
 function truncateOccurrences(occurrences: readonly string[]): readonly string[] {
@@ -507,7 +437,7 @@ export type NetworkRun = Pick<ScenarioRun, 'seed' | 'seconds' | 'assertionResult
   Pick<ScenarioRunner, 'deliveredFraction'> &
   Pick<ScenarioRun['report'], 'deliveries'>;
 
-/** The score for one part of a grade: a network or a group of requirements. */
+/** The score for one part of a grade: a network or the requirements with points. */
 interface GradedPart {
   readonly name: string;
   readonly earned: number;
@@ -629,28 +559,33 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
 }
 
 /**
- * Outcome of a requirement for grading.
+ * The outcomes of a requirement, with their labels in reports. Only `failed` and `prevented` cost points.
  *
  * - `passed`: The node met the requirement.
- * - `failed`: The node violated the requirement.
- * - `untested`: The node did not get far enough to demonstrate the behavior. No points are awarded.
- * - `blocked`: A prerequisite failed, so the requirement could not be tested. Partial credit is awarded.
- * - `excused`: The machine was overloaded, or the configured client command cannot trigger the behavior. Full points
- *   are awarded.
+ * - `waived`: The grading file waives the requirement, which therefore counts as passed.
+ * - `failed`: The node violated the requirement in a check or a network run.
+ * - `prevented`: The behavior was not observed because the node crashed or stayed silent.
+ * - `untested`: The behavior was not observed for another reason, for example because an earlier violation hid it.
  */
-type RequirementOutcome = 'passed' | 'failed' | 'untested' | 'blocked' | 'excused';
+const OUTCOME_LABELS = {
+  passed: 'passed',
+  waived: 'waived',
+  failed: 'failed',
+  prevented: 'prevented by a crash or silence',
+  untested: 'not tested',
+} as const;
 
 /** The outcome and score of one requirement, based on both the conformance checks and the network runs. */
 export interface RequirementGrade {
   readonly requirement: Requirement;
   /** Description of the required behavior. */
   readonly statement: string;
-  readonly outcome: RequirementOutcome;
+  readonly outcome: keyof typeof OUTCOME_LABELS;
   /** Reason why the requirement was not tested, or an empty string if it was tested. */
   readonly note: string;
   readonly points: number;
-  /** Points awarded, from 0 to `points`. */
-  readonly earned: number;
+  /** Points deducted, which is either 0 or `points`. */
+  readonly cost: number;
   /** Result from `peerster conform`, or undefined if the conformance run did not include this requirement. */
   readonly check: CheckedRequirement | undefined;
   /** Violations that were observed in network runs, in the order of the networks in the grading file. */
@@ -666,87 +601,23 @@ interface NetworkViolation {
 }
 
 /**
- * Returns the points that each requirement is worth. `own` contains the individually assigned points, and `shared`
- * contains the conformance points, split evenly. Requirements that cannot be tested with the configured client command
- * are left out of the split, unless that would leave no requirements.
+ * Grades each requirement that carries points, was violated in a network, or is mandatory in the course and was
+ * checked. The result is in the order of docs/reference/protocol.md.
  */
-function allocatePoints(grading: GradingConfig, result: SubmissionResult) {
-  const own = pointsByRequirement(grading);
-  const { conformance: conform, networks, year } = grading;
-  const wanted = getSelectedRequirements(conform);
-  const isMandatory = (requirement: Requirement) =>
-    requirement in UNCHECKED_REQUIREMENTS
-      ? networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS
-      : COURSES_BY_YEAR[year ?? 2018].requiredIds.has(requirement);
-  const mandatory = REQUIREMENTS.filter(
-    (requirement) => wanted.has(requirement) && !own.has(requirement) && isMandatory(requirement),
-  );
-  const untriggerable =
-    result.conformance?.requirements.filter(({ reason }) => reason?.kind === 'no-placeholder') ?? [];
-  const triggerable = mandatory.filter(
-    (requirement) => !untriggerable.some((each) => each.requirement === requirement),
-  );
-  const sharing = triggerable.length === 0 ? mandatory : triggerable;
-  const worth = (conform?.points ?? 0) / sharing.length;
-  const withPoints = new Map([...own].filter(([, points]) => points > 0));
-  return {
-    own: withPoints,
-    shared: new Map(conform === undefined ? [] : sharing.map((requirement) => [requirement, worth] as const)),
-  };
-}
-
-/** Grades each requirement that carries points or that failed, in the order of docs/reference/protocol.md. */
-function gradeRequirements(
-  grading: GradingConfig,
-  result: SubmissionResult,
-  waived: ReadonlySet<Requirement>,
-): readonly RequirementGrade[] {
-  const { own, shared } = allocatePoints(grading, result);
+function gradeRequirements(grading: GradingConfig, result: SubmissionResult): readonly RequirementGrade[] {
+  const { requiredIds } = COURSES_BY_YEAR[grading.year ?? 2018];
   const seen = collectViolations(grading, result);
-  const isPending =
-    grading.conformance !== undefined && result.conformance === undefined && result.failure === undefined;
-  const outcomes = REQUIREMENTS.flatMap((requirement) => {
+  const runs = grading.networks.flatMap(({ name }) => getNetworkRuns(result, name).valid);
+  return REQUIREMENTS.flatMap((requirement) => {
     const check = result.conformance?.requirements.find((each) => each.requirement === requirement);
     const violations = seen.filter(({ violation }) => violation.requirement === requirement);
-    const points = own.get(requirement) ?? shared.get(requirement);
-    const found = getOutcome({ requirement, check, violations, hasOwnPoints: (own.get(requirement) ?? 0) > 0 }, result);
-    const outcome = isPending && found !== 'failed' ? 'excused' : found;
-    if (points === undefined && outcome !== 'failed') return [];
-    const note = outcome === 'passed' || outcome === 'failed' ? '' : (check?.note ?? NOT_COVERED_NOTE);
-    return [
-      {
-        requirement,
-        statement: getRequirementStatement(requirement) ?? '',
-        outcome,
-        note,
-        points: points ?? 0,
-        check,
-        violations,
-      },
-    ];
+    const points = grading.requirements.get(requirement) ?? 0;
+    if (points === 0 && violations.length === 0 && !(check !== undefined && requiredIds.has(requirement))) return [];
+    const observations = { requirement, check, violations };
+    const [outcome, note = '']: Verdict = grading.waived.has(requirement) ? ['waived'] : getVerdict(observations, runs);
+    const cost = outcome === 'failed' || outcome === 'prevented' ? points : 0;
+    return { ...observations, statement: getRequirementStatement(requirement) ?? '', outcome, note, points, cost };
   });
-  const shares = {
-    passed: 1,
-    excused: 1,
-    failed: 0,
-    untested: 0,
-    blocked: getBlockedCredit(outcomes.filter(({ requirement, points }) => points > 0 && !waived.has(requirement))),
-  } as const;
-  return outcomes.map((each) => ({
-    ...each,
-    earned: each.points * (waived.has(each.requirement) ? 1 : shares[each.outcome]),
-  }));
-}
-
-/**
- * Returns the partial credit for a requirement that could not be tested because a prerequisite failed. The credit is
- * (passed - failed) / (passed + failed), but at least 0. With this formula, a single basic bug does not cost half of
- * the points, and a node that does nothing still earns nothing.
- */
-function getBlockedCredit(outcomes: readonly Pick<RequirementGrade, 'outcome'>[]): number {
-  const count = (wanted: RequirementOutcome): number => outcomes.filter(({ outcome }) => outcome === wanted).length;
-  const [passed, failed] = [count('passed'), count('failed')];
-  return Math.max(0, passed - failed) / Math.max(1, passed + failed);
 }
 
 function collectViolations({ networks }: GradingConfig, result: SubmissionResult): readonly NetworkViolation[] {
@@ -757,40 +628,20 @@ function collectViolations({ networks }: GradingConfig, result: SubmissionResult
   );
 }
 
-const NOT_COVERED_NOTE = 'no network run or check covered this requirement';
+type Verdict = readonly [outcome: RequirementGrade['outcome'], note?: string];
 
-/**
- * The observations about one requirement. `hasOwnPoints` is true if the instructor assigned points to the requirement,
- * which makes it mandatory even if the EPFL course treats it as optional.
- */
-type RequirementObservations = Pick<RequirementGrade, 'requirement' | 'check' | 'violations'> & {
-  readonly hasOwnPoints: boolean;
-};
-
-function getOutcome(
-  { requirement, check, violations, hasOwnPoints }: RequirementObservations,
-  result: SubmissionResult,
-): RequirementOutcome {
-  if (violations.length > 0 || check?.state === 'failed' || (check?.state === 'warning' && hasOwnPoints))
-    return 'failed';
-  if (check?.state === 'passed' || check?.state === 'warning' || wasCheckedInTraffic(requirement, result))
-    return 'passed';
-  if (check?.reason?.kind === 'machine-busy' || check?.reason?.kind === 'no-placeholder') return 'excused';
-  if (check?.reason?.kind === 'blocked-by') return 'blocked';
-  const wasLookedFor = check !== undefined && !(requirement in UNCHECKED_REQUIREMENTS);
-  return !wasLookedFor && deliveredAnyMessage(result) ? 'passed' : 'untested';
-}
-
-function wasCheckedInTraffic(requirement: Requirement, { networks }: SubmissionResult): boolean {
-  return networks.some(({ runs }) =>
-    runs.some((run) => (run.result.checkCounts[requirement as TrafficRequirement] ?? 0) > 0),
-  );
-}
-
-/**
- * Returns whether the submission delivered at least one message. This check keeps a node that does nothing, and
- * therefore violates nothing, from passing every requirement.
- */
-function deliveredAnyMessage({ networks }: SubmissionResult): boolean {
-  return networks.some(({ runs }) => runs.some(({ deliveries }) => deliveries > 0));
+function getVerdict(
+  { requirement, check, violations }: Pick<RequirementGrade, 'requirement' | 'check' | 'violations'>,
+  runs: readonly NetworkRun[],
+): Verdict {
+  if (violations.length > 0 || check?.state === 'failed' || check?.state === 'warning') return ['failed'];
+  const wasSeenInTraffic = runs.some(({ result }) => (result.checkCounts[requirement as TrafficRequirement] ?? 0) > 0);
+  if (check?.state === 'passed' || wasSeenInTraffic) return ['passed'];
+  // Only network runs cover these requirements.
+  if (requirement in UNCHECKED_REQUIREMENTS)
+    return runs.length > 0 && runs.every(({ deliveries }) => deliveries === 0)
+      ? ['prevented', 'the nodes delivered no messages']
+      : ['untested', 'no network run exercised this behavior'];
+  const kind = check?.reason?.kind;
+  return [kind === 'crashed' || kind === 'silent' ? 'prevented' : 'untested', check?.note ?? 'the check did not run'];
 }

@@ -1,7 +1,7 @@
 // Parses and validates grading files, and defines the default grading configuration. The key reference in
 // docs/reference/grading-file.md is generated from the `description` strings in this file.
 import { posix } from 'node:path';
-import { isMap, type Node } from 'yaml';
+import { isMap, isScalar, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../testbed/scenario/courses/years.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
@@ -9,11 +9,16 @@ import { type Incremental, runToCompletion } from '../../testbed/scenario/topolo
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { parseNetworkFile, readNetwork } from '../../testbed/scenario/yaml/network-file.js';
 import { profile } from '../../testbed/scenario/yaml/parts/names.js';
-import { type Field, listOf, record, transform, withShorthand } from '../../testbed/scenario/yaml/shape/compounds.js';
+import { checked, type Field, keyOf, listOf, record } from '../../testbed/scenario/yaml/shape/compounds.js';
 import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
 import type { ParseContext, TextFile, YamlSchema } from '../../testbed/scenario/yaml/shape/shape.js';
 import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
-import { describeRequirement, REQUIREMENTS, selectRequirements } from '../conformance/checks/all.js';
+import {
+  describeRequirement,
+  REQUIREMENTS,
+  selectRequirements,
+  UNCHECKED_REQUIREMENTS,
+} from '../conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../conformance/requirement.js';
 
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
@@ -25,19 +30,15 @@ export interface GradingConfig {
    */
   readonly year: CourseYear | undefined;
   readonly networks: readonly GradingScenario[];
-  /** Options for the conformance checks, or undefined to skip the checks. */
-  readonly conformance: ConformanceGrading | undefined;
   /**
-   * Points assigned to individual requirements (`G5`) or sections (`G`). The points are lost whether a network run or a
-   * conformance check reveals the violation.
+   * The conformance checks to run, or undefined to run none. `only` includes every requirement that carries points, and
+   * is undefined if all requirements are checked.
    */
-  readonly requirements: Readonly<Partial<Record<string, number>>>;
-  /** Requirements for which points are deducted even if most of the class fails them. */
-  readonly required: ReadonlySet<Requirement>;
-  /**
-   * Whether to deduct points if many submissions fail with an identical error, instead of blaming the grading machine.
-   */
-  readonly penalizeSharedFailures: boolean;
+  readonly conformance: { readonly only: readonly Requirement[] | undefined } | undefined;
+  /** Points of each requirement that the grading file lists, either directly or through its section. */
+  readonly requirements: ReadonlyMap<Requirement, number>;
+  /** Requirements that count as passed for every submission. */
+  readonly waived: ReadonlySet<Requirement>;
   /** Totals are rounded half up to a multiple of this value. */
   readonly rounding: number;
   /** Upper limit on a submission's total. Defaults to the sum of all points. */
@@ -95,31 +96,15 @@ export interface GradingScenario {
   readonly points: number;
 }
 
-/** The points and the selection of requirements for the conformance checks. */
-interface ConformanceGrading {
-  /** Points that are split evenly among the mandatory requirements that have no individually assigned points. */
-  readonly points: number;
-  /**
-   * Requirements, sections or guide chapters to check, as in `peerster conform --only`. Undefined selects all
-   * requirements.
-   */
-  readonly only: readonly string[] | undefined;
-}
-
 /** Returns the sum of all available points. */
 function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
-  const all = [
-    ...grading.networks.map(({ points }) => points),
-    grading.conformance?.points ?? 0,
-    ...pointsByRequirement(grading).values(),
-  ];
+  const all = [...grading.networks.map(({ points }) => points), ...grading.requirements.values()];
   // Round away the floating-point error that arises from splitting points among requirements.
   return Math.round(all.reduce((sum, each) => sum + each, 0) * 1e6) / 1e6;
 }
 
 /**
- * Returns the YAML of the default grading file. For 2018 and 2019, half of the points are for networks and half are for
- * conformance checks.
+ * Returns the YAML of the default grading file. All 100 points are for networks.
  *
  * The 2019 networks have a longer timeout because 2019 nodes wait ten times as long as 2018 nodes. The workload
  * includes one non-ASCII message and one long message that still fits in the receive buffer of every known node of the
@@ -127,6 +112,8 @@ function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
  */
 export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
   const { usesPeersterProtocol: isOurs, times } = COURSES_BY_YEAR[year];
+  const hasDownloads = !isOurs && homework > 1;
+  const gossipPoints = hasDownloads ? 50 : 100;
   const common = `
       profile: ${year}
       nodes: 10
@@ -137,20 +124,20 @@ export function defaultGradingFile(year: CourseYear = 2018, homework = 3): strin
 profile: ${year}
 networks:
   - name: steady
-    points: 10
+    points: ${0.2 * gossipPoints}
     network:${common}
       topology: ring
   - name: lossy
-    points: 20
+    points: ${0.4 * gossipPoints}
     network:${common}
       topology: regular:3
       links: { loss: 20% }
   - name: partition
-    points: 20
+    points: ${0.4 * gossipPoints}
     network:${common}
       topology: regular:3
       timeline: { at: 1 s, partition: [[n1, n2, n3, n4, n5], "*"], for: 3 s }
-${isOurs ? 'conformance: 50' : homework > 1 ? DOWNLOAD_NETWORKS_YAML : ''}
+${isOurs ? 'conformance: true' : hasDownloads ? DOWNLOAD_NETWORKS_YAML : ''}
 `;
 }
 
@@ -164,7 +151,7 @@ const FILE_SHARING_NETWORK_YAML = `
       assert: noneLost`;
 
 /**
- * YAML for the file-sharing networks, which the 2021 profile uses instead of conformance checks from homework 2 onward.
+ * YAML for the file-sharing networks, which the 2021 profile adds from homework 2 onward.
  * The second network drops the reply to the first data request to force a retry. That network is worth only a few
  * points, because many nodes ignore a retry that reuses the request ID.
  */
@@ -185,65 +172,26 @@ export function getRequirementStatement(requirement: Requirement): string | unde
   return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : behavior;
 }
 
-const sectionFields = Object.entries(PROTOCOL_SECTIONS)
-  .filter(([letter]) => getMandatoryRequirements(letter, 2019).length > 0)
-  .map(
-    ([letter, name]) =>
-      [
-        letter,
-        {
-          shape: points,
-          description: `Points for the section "${name}". The points are split evenly among the requirements in this section that are part of the course.`,
-        },
-      ] as const,
-  );
+const positivePoints = checked(points, (amount) =>
+  amount > 0
+    ? undefined
+    : 'a requirement cannot have 0 points; remove the entry, or list the requirement under "waive" to count it as passed',
+);
+
+const sectionFields = Object.entries(PROTOCOL_SECTIONS).flatMap(([letter, name]): [string, Field<number>][] => {
+  const description = `Points for the section "${name}". The points are split evenly among the requirements in this section that are part of the course.`;
+  const isGraded = selectRequirements(letter).some((requirement) => COURSES_BY_YEAR[2019].requiredIds.has(requirement));
+  return isGraded ? [[letter, { shape: positivePoints, description }]] : [];
+});
 const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<number>][] => {
   const description = getRequirementStatement(requirement);
-  return description === undefined ? [] : [[requirement, { shape: points, description }]];
+  return description === undefined ? [] : [[requirement, { shape: positivePoints, description }]];
 });
 
 const requirementPoints = record(
   'a map of requirements to points',
   Object.fromEntries([...sectionFields, ...requirementFields]),
-) as YamlSchema<GradingConfig['requirements']>;
-
-/**
- * Returns the points that the grading file assigns to each requirement. If points are assigned to a whole section, they
- * are split evenly among the section's selected mandatory requirements that have no points of their own.
- */
-export function pointsByRequirement(
-  grading: Pick<GradingConfig, 'requirements' | 'year' | 'conformance'>,
-): ReadonlyMap<Requirement, number> {
-  const { requirements: written, year, conformance } = grading;
-  const resolved = new Map<Requirement, number>();
-  for (const [name, amount = 0] of Object.entries(written)) {
-    const sharing =
-      name.length > 1
-        ? [name as Requirement]
-        : getMandatoryRequirements(name, year, conformance).filter((requirement) => !(requirement in written));
-    for (const requirement of sharing) resolved.set(requirement, amount / sharing.length);
-  }
-  return resolved;
-}
-
-/**
- * Returns the requirements that `conformance.only` selects. Returns all requirements if `only` or `conformance` is
- * undefined.
- */
-export function getSelectedRequirements(conformance: GradingConfig['conformance']): ReadonlySet<Requirement> {
-  return new Set(conformance?.only?.flatMap(selectRequirements) ?? REQUIREMENTS);
-}
-
-function getMandatoryRequirements(
-  section: string,
-  year: CourseYear | undefined,
-  conformance?: GradingConfig['conformance'],
-): readonly Requirement[] {
-  const checked = getSelectedRequirements(conformance);
-  return selectRequirements(section).filter(
-    (requirement) => COURSES_BY_YEAR[year ?? 2018].requiredIds.has(requirement) && checked.has(requirement),
-  );
-}
+);
 
 /** A parsed network definition and its source text. */
 interface NetworkSource {
@@ -378,20 +326,21 @@ const requirementSelector = scalar(
   (value) => names.find((name) => name === value),
 );
 
-const conformance: YamlSchema<ConformanceGrading> = withShorthand(
-  transform(points, (amount): ConformanceGrading => ({ points: amount, only: undefined })),
-  record('a map of conformance options', {
-    points: {
-      shape: points,
-      description: 'Points to split evenly among all required checks that do not have their own point value.',
-      required: true,
-    },
-    only: {
-      shape: listOf(requirementSelector),
-      description: 'Requirements, sections or guide chapters to check (default: all).',
-    },
-  }),
-);
+const requirementSelectors = listOf(requirementSelector);
+
+const conformance: YamlSchema<boolean | readonly string[]> = {
+  title: `true, false or ${requirementSelectors.title}`,
+  schema: { anyOf: [bool.schema, requirementSelectors.schema] },
+  read(node, context) {
+    const value = isScalar(node) ? node.value : undefined;
+    if (typeof value === 'boolean') return value;
+    if (typeof value !== 'number' && !isMap(node)) return requirementSelectors.read(node, context);
+    return context.addProblem(
+      node,
+      '"conformance" selects checks for feedback and takes no points; write "conformance: true" or a list such as "conformance: [rumors, A]", and assign points with, for example, "requirements: { G: 20, A1: 5 }"',
+    );
+  },
+};
 
 const program = record('a map of commands for one student', {
   student: { shape: text, description: 'Name of the submission, as shown in reports.', required: true },
@@ -414,30 +363,28 @@ const fields = record('a grading file', {
     shape: integer(1, 3),
     description: 'Homework number. Requirements from later assignments are not checked (default: 3).',
   },
-  networks: { shape: networks, description: 'Networks in which to run each submission.' },
+  networks: {
+    shape: networks,
+    description: 'Networks in which to run each submission (default: the networks of the default grading file).',
+  },
   conformance: {
     shape: conformance,
     description:
-      'Points for the requirements that peerster conform checks. If omitted, the conformance checks are skipped.',
+      'Checks of peerster conform to run for feedback: true, false, or a list of requirements, sections and guide chapters (default: true if "networks" is omitted).',
   },
   requirements: {
     shape: requirementPoints,
     description:
-      'Points for individual requirements or sections, for example { G5: 5, F: 10 }. A value of 0 excludes the requirement or section from grading.',
+      'Points for individual requirements or sections, for example { G5: 5, F: 10 }. These requirements are always checked.',
   },
-  required: {
-    shape: listOf(requirementSelector),
-    description: 'Requirements for which points are deducted even if most of the class fails them.',
+  waive: {
+    shape: requirementSelectors,
+    description: 'Requirements, sections or guide chapters that count as passed for every submission.',
   },
   programs: {
     shape: listOf(program),
     description:
       'Custom build, node and client commands for individual submissions. Omitted commands are detected automatically.',
-  },
-  penalizeSharedFailures: {
-    shape: bool,
-    description:
-      'Whether to deduct points when three or more submissions fail with an identical error. By default, the error is attributed to the grading machine.',
   },
   rounding: {
     shape: number(0.001, 1_000),
@@ -451,48 +398,57 @@ const fields = record('a grading file', {
 });
 
 /** Schema of a complete grading file. docs/grading.schema.json is generated from this definition. */
-export const gradingFileSchema: YamlSchema<GradingConfig> = transform(fields, toGrading);
+export const gradingFileSchema: YamlSchema<GradingConfig> = {
+  ...fields,
+  read(node, context) {
+    const parsed = fields.read(node, context);
+    return parsed && context.withSource(toGrading(parsed, context), node);
+  },
+};
 
-function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): GradingConfig {
+function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context: ParseContext): GradingConfig {
+  const { homework = 3, requirements: listed = {} } = parsed;
   const year = parsed.profile === undefined ? undefined : (Number(parsed.profile) as CourseYear);
-  const { networks: written, conformance, requirements = {} } = parsed;
-  const isDefault =
-    written === undefined && conformance === undefined && Object.values(requirements).every((amount) => amount === 0);
-  const chosen = isDefault
-    ? parseGradingFile(defaultGradingFile(year, parsed.homework), 'the default grading', () => '')
-    : { networks: written ?? [], conformance };
+  const { requiredIds, usesPeersterProtocol } = COURSES_BY_YEAR[year ?? 2018];
+  const isDefault = parsed.networks === undefined;
+  const later = GUIDE_CHAPTERS.flatMap((chapter) => (chapter.homework > homework ? chapter.requirements : []));
+  const assigned = REQUIREMENTS.filter((requirement) => !later.includes(requirement));
+
+  const requirements = new Map<Requirement, number>();
+  for (const [name, amount = 0] of Object.entries(listed)) {
+    const sharing = selectRequirements(name).filter(
+      (each) => each === name || (requiredIds.has(each) && assigned.includes(each) && !(each in listed)),
+    );
+    if (sharing.length === 0)
+      context.addProblemOf(
+        listed,
+        `section ${name} has no requirements left to grade in this year and homework; remove it`,
+      );
+    for (const requirement of sharing) requirements.set(requirement, amount / sharing.length);
+  }
+
+  const { conformance: feedback = isDefault && usesPeersterProtocol } = parsed;
+  const selected = feedback === true ? assigned : (feedback || []).flatMap(selectRequirements);
+  const only = REQUIREMENTS.filter((requirement) => selected.includes(requirement) || requirements.has(requirement));
   const graded = {
-    networks: chosen.networks,
-    conformance: excludeLaterHomework(chosen.conformance, requirements, parsed.homework),
-    required: new Set(parsed.required?.flatMap(selectRequirements)),
     name: parsed.name ?? 'Grades',
     year: year ?? (isDefault ? 2018 : undefined),
+    networks:
+      parsed.networks ?? parseGradingFile(defaultGradingFile(year, homework), 'the default grading', () => '').networks,
+    conformance: only.length === 0 ? undefined : { only: only.length < REQUIREMENTS.length ? only : undefined },
     requirements,
+    waived: new Set(parsed.waive?.flatMap(selectRequirements)),
     programs: parsed.programs ?? [],
-    penalizeSharedFailures: parsed.penalizeSharedFailures ?? false,
     rounding: parsed.rounding ?? 0.5,
   };
   return { ...graded, maxPoints: parsed.maxPoints ?? sumPoints(graded) };
 }
 
-/**
- * Excludes the requirements of later homework assignments from the conformance checks. An explicit `only` list is left
- * unchanged, and requirements that are listed under `requirements` stay included.
- */
-function excludeLaterHomework(
-  conformance: GradingConfig['conformance'],
-  written: GradingConfig['requirements'],
-  homework = 3,
-): GradingConfig['conformance'] {
-  const later = GUIDE_CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap(
-    (chapter) => chapter.requirements,
-  );
-  if (conformance === undefined || conformance.only !== undefined || later.length === 0) return conformance;
-  return {
-    ...conformance,
-    only: REQUIREMENTS.filter((requirement) => !later.includes(requirement) || requirement in written),
-  };
-}
+/** Keys that earlier versions accepted, each with what to write instead. */
+const REMOVED_KEYS: ReadonlyMap<string, string> = new Map([
+  ['required', 'to deduct points for a requirement, write, for example, "requirements: { G12: 5 }"'],
+  ['penalizeSharedFailures', 'delete the key, because a grade no longer depends on other submissions'],
+]);
 
 /**
  * Parses and validates a grading file.
@@ -511,10 +467,14 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
   if (!isMap(contents)) {
     context.addProblemAt(
       0,
-      'a grading file must be a map with "networks", "conformance" or both; see docs/reference/grading-file.md',
+      'a grading file must be a map with keys such as "networks" and "requirements"; see docs/reference/grading-file.md',
     );
     return undefined;
   }
+  const removed = contents.items.filter((pair) => REMOVED_KEYS.has(keyOf(pair)));
+  for (const pair of removed)
+    context.addProblem(pair, `the key "${keyOf(pair)}" was removed; ${REMOVED_KEYS.get(keyOf(pair))}`);
+  if (removed.length > 0) return undefined;
   const read = gradingFileSchema.read(contents, context);
   if (read === undefined) return undefined;
   for (const { where, message } of findProblems(read)) context.addProblemOf(where, message);
@@ -527,7 +487,7 @@ function* findProblems(grading: GradingConfig): Generator<ScenarioProblem> {
   if (all === 0)
     yield {
       where: grading,
-      message: 'no points are assigned; add points under "networks", "conformance" or "requirements"',
+      message: 'no points are assigned; add points under "networks" or "requirements"',
     };
   else if (maxPoints > all)
     yield { where: grading, message: `maxPoints is ${maxPoints}, but only ${all} points are available` };
@@ -539,20 +499,17 @@ function* findProblems(grading: GradingConfig): Generator<ScenarioProblem> {
     };
   if (conformance !== undefined && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol)
     yield {
-      where: conformance,
-      message: `peerster conform supports the 2018 and 2019 protocols, not ${year}; remove "conformance"`,
+      where: grading,
+      message: `peerster conform supports the 2018 and 2019 protocols, not ${year}; remove "conformance" and "requirements"`,
     };
-  else if (conformance?.only?.length === 0)
-    yield {
-      where: conformance,
-      message: '"only" is empty; list at least one requirement or remove the key',
-    };
+  const trafficOnly = [...grading.requirements.keys()].filter((requirement) => requirement in UNCHECKED_REQUIREMENTS);
+  if (grading.networks.length === 0 && trafficOnly.length > 0)
+    yield { where: grading, message: `only a network run can check ${trafficOnly.join(', ')}; add a network` };
   yield* findNetworkProblems(grading);
-  yield* findUntestedRequirements(grading);
 }
 
 /** Names that reports use for other parts and columns. A network must not have one of these names. */
-const RESERVED_NAMES = ['requirements', 'conform', 'student', 'total', 'max points'];
+const RESERVED_NAMES = ['requirements', 'student', 'total', 'max points'];
 
 /**
  * Reports networks with reserved or duplicate names, and networks whose timeouts are too short for the profile. For
@@ -576,23 +533,4 @@ function* findNetworkProblems({ networks, year }: GradingConfig): Generator<Scen
         message: `this network's timeouts are too short for ${year} nodes; add "profile: ${year}" to the network`,
       };
   }
-}
-
-/** Reports requirements that carry points but that no network or conformance check would test. */
-function* findUntestedRequirements(grading: GradingConfig): Generator<ScenarioProblem> {
-  const { requirements, conformance, networks } = grading;
-  const pointValues = pointsByRequirement(grading);
-  const names = [...pointValues.keys()].join(' ');
-  const excluded = Object.keys(requirements).find((name) => requirements[name] !== 0 && !names.includes(name));
-  if (excluded !== undefined)
-    yield { where: requirements, message: `${excluded} has points but is excluded by "only" or "homework"` };
-  const checked = conformance === undefined ? new Set<Requirement>() : getSelectedRequirements(conformance);
-  const untested = [...pointValues].flatMap(([requirement, worth]) =>
-    worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement)
-      ? requirement
-      : [],
-  );
-  const how = conformance === undefined ? 'add "conformance: 0" to enable it' : 'add them to "conformance.only"';
-  if (untested.length > 0)
-    yield { where: requirements, message: `only peerster conform can check ${untested.join(', ')}; ${how}` };
 }

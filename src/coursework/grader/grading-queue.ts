@@ -186,26 +186,6 @@ export function shouldRetry(result: SubmissionResult): boolean {
   return result.isTimedOut === true || result.isGraderFailure === true || networks.size > 0 || conformance;
 }
 
-/** Maximum number of submissions that can fail with an identical error before the grader itself is suspected. */
-const MAX_IDENTICAL_FAILURES = 2;
-
-/**
- * Finds the results that failed with exactly the same error as at least two other results, and returns them marked as
- * grader failures. The likely cause of such an error is the grading machine or the configured commands.
- */
-export function findCommonFailures(results: readonly SubmissionResult[]): readonly SubmissionResult[] {
-  const failed = results.filter(({ failure, isGraderFailure = false }) => failure !== undefined && !isGraderFailure);
-  return failed.flatMap((result) => {
-    const { length } = failed.filter(({ failure }) => failure === result.failure);
-    if (length <= MAX_IDENTICAL_FAILURES) return [];
-    return {
-      ...result,
-      isGraderFailure: true,
-      failure: `${length} submissions failed with the same error (set "penalizeSharedFailures: true" in the grading file to deduct points): ${result.failure}`,
-    };
-  });
-}
-
 /** Returns the placeholder result for a submission that has not been graded yet. */
 export function createUngradedResult(submission: string): SubmissionResult {
   return {
@@ -266,7 +246,7 @@ export interface GradingJob {
   /** Networks to run. In each scenario, all nodes run the built submission. */
   readonly networks: readonly Pick<GradingScenario, 'name' | 'scenario' | 'seed' | 'runs'>[];
   /** Options for the conformance checks, or undefined to skip the checks. */
-  readonly conform: Pick<NonNullable<GradingConfig['conformance']>, 'only'> | undefined;
+  readonly conform: GradingConfig['conformance'];
   readonly year: GradingConfig['year'];
   /** The built submission. */
   readonly program: ExternalProgram;

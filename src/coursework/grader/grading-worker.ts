@@ -6,7 +6,6 @@ import type { ScenarioRun } from '../../testbed/report/results.js';
 import { runScenarioRepeatedly } from '../../testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
-import { selectRequirements } from '../conformance/checks/all.js';
 import { createHarnessOptions, getCourseProfile } from '../conformance/harness/harness.js';
 import { type ConformanceReport, createConformanceReport } from '../conformance/report.js';
 import { runConformance } from '../conformance/run-conformance.js';
@@ -112,7 +111,7 @@ async function checkConformance(
   { program, conform, year }: GradingJob,
   signal: AbortSignal,
 ): Promise<ConformanceReport> {
-  const only = conform?.only === undefined ? undefined : new Set(conform.only.flatMap(selectRequirements));
+  const only = conform?.only && new Set(conform.only);
   const harnessOptions = createHarnessOptions(program, getCourseProfile(year ?? 2018), signal);
   const results = await runConformance(harnessOptions, {
     only,

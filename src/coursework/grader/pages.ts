@@ -11,10 +11,11 @@ import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import {
   type ClassGrades,
   formatPoints,
-  formatWaiverNotice,
   type Grade,
   type GradeFailure,
   getFirstFailureTitle,
+  groupBy,
+  joinIds,
   type RequirementStats,
   summarizeFailedRequirements,
 } from './grade-class.js';
@@ -27,18 +28,16 @@ import type { GradingConfig } from './grading-file.js';
  */
 export function renderClassPage(graded: ClassGrades, pageOf: (submission: string) => string): string {
   const stats = summarizeFailedRequirements(graded);
-  const lead = `${classLead(graded, stats)}<div class="beside">${distributionMarkup(graded)}${failedRequirementsMarkup(stats)}</div>`;
+  const lead = `${classLead(graded)}<div class="beside">${distributionMarkup(graded)}${failedRequirementsMarkup(stats)}</div>`;
   return htmlPage(graded.grading.name, lead, [gradesSection(graded, pageOf)]);
 }
 
-function classLead({ grading, grades }: ClassGrades, stats: readonly RequirementStats[]): string {
+function classLead({ grading, grades }: ClassGrades): string {
   const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median ?? 0;
   const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
   const needingReview = grades.filter(({ reviewNotes }) => reviewNotes.length > 0).length;
   const overview = `${formatCount(grades.length, 'submission')}. The median score is ${median} of ${grading.maxPoints} points.`;
-  const question = formatWaiverNotice(stats);
   const warnings = [
-    ...(question === undefined ? [] : [question]),
     ...(unbuilt === 0
       ? []
       : [
@@ -116,7 +115,13 @@ const MAX_EXPANDED_FAILURES = 3;
  * and their explanations.
  */
 export function renderStudentPage(grading: GradingConfig, grade: Grade): string {
-  const sections = [failuresSection(grade), pointsSection(grade), stepsSection(grade), networksSection(grading)];
+  const sections = [
+    failuresSection(grade),
+    pointsSection(grade),
+    untestedSection(grade),
+    stepsSection(grade),
+    networksSection(grading),
+  ];
   return htmlPage(`${grade.result.submission}: ${grading.name}`, studentLead(grading, grade), sections);
 }
 
@@ -170,6 +175,17 @@ function pointsSection({ parts }: Grade): Section {
     explanation,
   ]);
   return { heading: 'Points', content: `<div class="words">${htmlTable(['part', 'points', 'details'], rows)}</div>` };
+}
+
+function untestedSection({ requirements }: Grade): Section | undefined {
+  const untested = requirements.filter(({ note, cost }) => note !== '' && cost === 0);
+  if (untested.length === 0) return undefined;
+  const rows = groupBy(untested, 'note').map(([note, group]) => [joinIds(group), note]);
+  return {
+    heading: 'Not tested',
+    caption: 'These requirements could not be observed and cost no points.',
+    content: `<div class="words">${htmlTable(['requirements', 'reason'], rows)}</div>`,
+  };
 }
 
 function stepsSection({ result: { steps, seconds } }: Grade): Section {

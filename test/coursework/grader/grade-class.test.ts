@@ -1,5 +1,6 @@
 // Tests how gradeClass converts the results of network runs and conformance checks into points.
 
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type Grade,
@@ -21,6 +22,9 @@ function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
 }
 
 const withRuns = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
+/** Returns a grading file with points for the given requirements and no networks. */
+const only = (points: string) => `networks: []\nrequirements: { ${points} }`;
+const BLOCKED = { note: 'no acknowledgment', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
 const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
 describe('network scoring', () => {
@@ -113,7 +117,7 @@ describe('network scoring', () => {
 });
 
 describe('requirement scoring', () => {
-  const BOTH = `${RING}conformance: { points: 20, only: [G5, G1] }\n`;
+  const BOTH = `${RING}requirements: { G5: 10, G1: 10 }\n`;
 
   test("gradeClass deducts a requirement's points only once if several runs violate it", () => {
     const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
@@ -129,97 +133,52 @@ describe('requirement scoring', () => {
   });
 
   test('gradeClass deducts the points assigned to a requirement even if the course treats it as optional', () => {
-    const text = 'conformance: 0\nrequirements: { F15: 4, G5: 6 }';
-    expect(gradeOf(text, { conformance: conformance({ F15: 'warning', G5: 'passed' }) }).total).toBe(6);
+    const observed = { conformance: conformance({ F15: 'warning', G5: 'passed' }) };
+    expect(gradeOf(only('F15: 4, G5: 6'), observed).total).toBe(6);
   });
 
   test("gradeClass splits a section's points evenly among its requirements", () => {
-    const { parts } = gradeOf('conformance: 0\nrequirements: { A: 9 }', {
-      conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }),
-    });
-    expect(parts).toMatchObject([
-      { name: 'requirements', earned: 6, points: 9, explanation: '2 of 3 requirements passed; failed: A3' },
-    ]);
+    const { parts } = gradeOf(only('A: 9'), { conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }) });
+    expect(parts).toEqual([{ name: 'requirements', earned: 6, points: 9, explanation: 'passed: A1 A2; failed: A3' }]);
   });
 
-  test('gradeClass awards no points for an untested requirement unless the machine was overloaded', () => {
-    const notes = {
-      G1: { note: 'the check stopped early because G5 failed' },
-      G5: { note: 'busy', reason: { kind: 'machine-busy' } },
-    } as const;
-    const { total, reviewNotes, parts } = gradeOf('conformance: { points: 20, only: [G5, G1] }', {
-      conformance: conformance(notes),
+  test('gradeClass reports a requirement that an earlier violation hid as not tested and deducts nothing', () => {
+    const text = only('G5: 1, G1: 2, M1: 4');
+    const grade = gradeOf(text, {
+      conformance: conformance({ G5: 'failed', G1: { note: 'the check stopped early' }, M1: BLOCKED }),
     });
-    expect([total, parts[0]?.explanation]).toEqual([10, '1 of 2 requirements passed; not tested: G1']);
-    expect(reviewNotes).toEqual(['G5 could not be tested and counts as passed: busy']);
+    expect(grade).toMatchObject({ total: 6, reviewNotes: [], failures: [{ cost: 1 }] });
+    expect(renderStudentPage(grading(text), grade)).toMatch(/Not tested.*G1.*the check stopped early.*M1/s);
   });
 
-  test('gradeClass reports a single failure for all requirements that were skipped for the same reason', () => {
-    const silent = { note: 'the node prints none of the required output lines' };
-    const { failures } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
-      conformance: conformance({ G5: 'passed', O6: silent, O8: silent, O9: silent }),
+  test.each(['crashed', 'silent'] as const)('gradeClass deducts points for checks that a %s node prevented', (kind) => {
+    const prevented = { note: 'nothing to check', reason: { kind } };
+    const observed = { conformance: conformance({ G5: 'passed', O6: prevented, O8: prevented, O9: prevented }) };
+    expect(gradeOf(only('G5: 1, O6: 2, O8: 4'), observed)).toMatchObject({
+      total: 1,
+      failures: [{ title: 'nothing to check; this prevented the checks of O6 O8', cost: 6 }],
     });
-    expect(failures).toMatchObject([
-      { title: 'the node prints none of the required output lines; not tested: O6 O8 O9', cost: 15 },
-    ]);
   });
 
-  test('gradeClass gives partial credit for requirements that cannot be tested because a prerequisite failed', () => {
-    const blocked = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
-    const text = 'rounding: 0.01\nconformance: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
-    const mostlyRight = conformance({
-      G5: 'failed',
-      G1: 'passed',
-      G2: 'passed',
-      W1: 'passed',
-      M1: blocked,
-      F1: blocked,
-    });
-    // Three requirements pass, and each of the two blocked requirements earns (3 - 1) / 4 of its points.
-    expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
-      total: 40,
-      parts: [{ explanation: '3 of 6 requirements passed; failed: G5; blocked by another failure: M1 F1' }],
-    });
-    const mostlyWrong = conformance({
-      G5: 'failed',
-      G1: 'failed',
-      G2: 'failed',
-      W1: 'passed',
-      M1: blocked,
-      F1: blocked,
-    });
-    expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
-  });
+  test.each(['machine-busy', 'no-client', 'no-placeholder'] as const)(
+    'gradeClass deducts nothing and asks for a review if a check was skipped with the reason %s',
+    (kind) => {
+      const skipped = { note: 'our fault', reason: { kind } };
+      expect(gradeOf(only('M1: 5'), { conformance: conformance({ M1: skipped, M2: skipped }) })).toMatchObject({
+        total: 5,
+        reviewNotes: ['no points were deducted for M1, which could not be tested: our fault'],
+      });
+    },
+  );
 
-  test("gradeClass redistributes the points of requirements that the submission's client command cannot test", () => {
-    const untriggerable = {
-      note: 'the client command has no {dest} placeholder',
-      reason: { kind: 'no-placeholder' },
-    } as const;
-    const gradedBy = (text: string, state: 'passed' | 'failed') =>
-      gradeOf(text, { conformance: conformance({ G5: state, G1: 'passed', M1: untriggerable, M2: untriggerable }) });
-    const text = 'conformance: { points: 20, only: [G5, G1, M1, M2] }';
-    expect(gradedBy(text, 'passed')).toMatchObject({
-      total: 20,
-      reviewNotes: [],
-      parts: [{ explanation: '2 of 2 requirements passed' }],
-    });
-    expect(gradedBy(text, 'failed').total).toBe(10);
-    expect(gradedBy('conformance: { points: 20, only: M1 }', 'failed').total).toBe(20);
-  });
-
-  test("gradeClass awards the same points regardless of the client's error message", () => {
-    const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
-      (note) =>
-        gradeOf('conformance: { points: 100, only: [C2, C4] }', {
-          conformance: conformance({ C2: 'passed', C4: { note } }),
-        }).total,
-    );
-    expect(earned).toEqual([50, 50, 50]);
+  test('gradeClass deducts the points of an unobserved traffic requirement only if nothing was delivered', () => {
+    const earned = (deliveries: number) =>
+      gradeOf(`${RING}requirements: { I1: 5 }`, withRuns(run({ deliveries }))).parts[1]?.earned;
+    expect([earned(0), earned(1)]).toEqual([0, 5]);
   });
 
   test("gradeClass lists failures in the order of the student guide's chapters, each with a command that reproduces it", () => {
-    const { failures } = gradeOf('profile: 2018\nconformance: { points: 10, only: [G5, Q1, S2] }', {
+    const { failures } = gradeOf(`profile: 2018\n${only('G5: 1, Q1: 1, S2: 1')}`, {
       conformance: conformance({ G5: 'failed', Q1: 'failed', S2: 'failed' }),
     });
     expect(failures.map(({ title }) => title.slice(0, 2))).toEqual(['S2', 'G5', 'Q1']);
@@ -227,29 +186,54 @@ describe('requirement scoring', () => {
   });
 });
 
-test('gradeClass deducts nothing for a failed requirement that is worth zero points, and lists that failure last', () => {
-  const observed = { conformance: conformance({ G5: 'failed', G12: 'failed', F1: 'failed' }) };
-  const { parts, failures } = gradeOf(
-    'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',
-    observed,
-  );
-  expect(parts).toMatchObject([{ name: 'conform', explanation: '0 of 2 requirements passed; failed: G5 F1' }]);
+test('gradeClass reports a failed requirement without points as feedback, and lists that failure last', () => {
+  const observed = { ...withRuns(run()), conformance: conformance({ G5: 'failed', G12: 'failed', F1: 'failed' }) };
+  const { failures } = gradeOf(only('G5: 10, F1: 10'), observed);
   expect(failures.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
     ['G5', 10],
     ['F1', 10],
     ['G12', 0],
   ]);
-  const only = 'conformance: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
-  const waived = gradeOf(only, { conformance: conformance({ G5: 'passed', G12: 'failed' }) });
-  expect(getFirstFailureTitle(waived)).toBe('');
-  expect(renderStudentPage(grading('conformance: 20'), waived)).toMatch(
-    /No points were deducted for the problems below.*no points deducted/s,
+  const text = `${RING}conformance: true`;
+  const feedback = gradeOf(text, observed);
+  expect([feedback.total, getFirstFailureTitle(feedback)]).toEqual([10, '']);
+  expect(renderStudentPage(grading(text), feedback)).toMatch(/No points were deducted.*no points deducted/s);
+});
+
+test('waiving a requirement counts it as passed and never lowers a total', () => {
+  const ids = ['G1', 'G5', 'G12', 'A1', 'A3', 'O4', 'O8', 'F15'] as const;
+  const skipped = (['crashed', 'silent', 'machine-busy', 'no-placeholder'] as const).map((kind) => ({
+    note: kind,
+    reason: { kind },
+  }));
+  const state = fc.constantFrom('passed' as const, 'failed' as const, 'warning' as const, BLOCKED, ...skipped);
+  const cases = fc.record({
+    states: fc.dictionary(fc.constantFrom(...ids), state),
+    points: fc.dictionary(fc.constantFrom(...ids, 'G', 'A', 'O'), fc.integer({ min: 1, max: 20 })),
+    violated: fc.subarray(['G1', 'G5', 'A1'] as const as ('G1' | 'G5' | 'A1')[]),
+    waived: fc.subarray([...ids]),
+    added: fc.constantFrom(...ids),
+    rounding: fc.constantFrom(0.01, 1, 3),
+  });
+  fc.assert(
+    fc.property(cases, ({ states, points, violated, waived, added, rounding }) => {
+      const text = `${RING.replace('0.01', String(rounding))}requirements: ${JSON.stringify(points)}\n`;
+      const totalOf = (waive: readonly string[], checks: typeof states, seen: typeof violated) =>
+        gradeOf(`${text}waive: [${waive.join()}]`, {
+          ...withRuns(run({ result: { violations: seen.map((each) => violation(each)) } })),
+          conformance: conformance(checks),
+        }).total as number;
+      const total = totalOf([...waived, added], states, violated);
+      expect(total).toBeGreaterThanOrEqual(totalOf(waived, states, violated));
+      const others = violated.filter((each) => each !== added);
+      expect(total).toBe(totalOf(waived, { ...states, [added]: 'passed' }, others));
+    }),
   );
 });
 
 test('gradeClass awards zero points to a submission that fails to build and reports the build error', () => {
   const failure = 'go build -o Peerster .: exit status 1; last output:\n  main.go:3: undefined: x';
-  expect(gradeOf(`${RING}conformance: 10`, { failure })).toMatchObject({
+  expect(gradeOf(`${RING}requirements: { G: 10 }`, { failure })).toMatchObject({
     total: 0,
     reviewNotes: [],
     failures: [{ title: 'go build -o Peerster .: exit status 1', details: ['  main.go:3: undefined: x'] }],
@@ -271,20 +255,11 @@ test.each([
   );
 });
 
-test('gradeClass waives a requirement that most tested submissions fail, unless the grading file requires it', () => {
-  const classWithFailures = (count: number) =>
-    Array.from({ length: 6 }, (_, at) =>
-      submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'failed' : 'passed' }) }),
-    );
-  const statsOf = (results: readonly SubmissionResult[]) =>
-    summarizeFailedRequirements(gradeClass(grading('conformance: 10'), results));
-  expect(statsOf([...classWithFailures(4), submission('none', { failure: 'no program' })])).toMatchObject([
-    { requirement: 'G5', failedCount: 4, testedCount: 6, isWaived: true },
-  ]);
-  expect(statsOf(classWithFailures(3))).toMatchObject([{ failedCount: 3, isWaived: false }]);
-  const totalsBy = (text: string, results: readonly SubmissionResult[]) =>
-    gradeClass(grading(text), results).grades.map(({ total }) => total);
-  const only = 'conformance: { points: 10, only: G5 }\n';
-  expect(totalsBy(only, classWithFailures(4))).toEqual([10, 10, 10, 10, 10, 10]);
-  expect(totalsBy(`${only}required: G5`, classWithFailures(4))).toEqual([0, 0, 0, 0, 10, 10]);
+test('gradeClass deducts the points of a requirement even if most of the class fails it', () => {
+  const results = Array.from({ length: 6 }, (_, at) =>
+    submission(`s${at}`, { conformance: conformance({ G5: at < 4 ? 'failed' : 'passed' }) }),
+  );
+  const graded = gradeClass(grading(only('G5: 10')), [...results, submission('unbuilt', { failure: 'no program' })]);
+  expect(graded.grades.map(({ total }) => total)).toEqual([0, 0, 0, 0, 10, 10, 0]);
+  expect(summarizeFailedRequirements(graded)).toMatchObject([{ requirement: 'G5', failedCount: 4, testedCount: 6 }]);
 });

@@ -9,7 +9,6 @@ import {
   defaultGradingFile,
   getCommandOverrides,
   parseGradingFile,
-  pointsByRequirement,
 } from '../../../src/coursework/grader/grading-file.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { YamlFileError } from '../../../src/testbed/scenario/yaml/yaml-file.js';
@@ -94,35 +93,35 @@ describe('parseGradingFile', () => {
     ],
     [
       'a file that assigns no points',
-      'conformance: 0',
-      ['1: no points are assigned; add points under "networks", "conformance" or "requirements"'],
+      'networks: []',
+      ['1: no points are assigned; add points under "networks" or "requirements"'],
     ],
     [
       'a rounding step greater than maxPoints',
       `${GRADED}rounding: 100`,
       ['1: rounding (100) must not exceed maxPoints (10)'],
     ],
-    ['an empty "only" list', 'conformance: { points: 4, only: [] }', [expect.stringContaining('1: "only" is empty')]],
     ['an unreachable maxPoints', `${GRADED}maxPoints: 20`, ['1: maxPoints is 20, but only 10 points are available']],
     [
-      'a requirement that needs disabled conformance checks',
-      `${GRADED}requirements: { G5: 1, O8: 1 }`,
-      ['2: only peerster conform can check O8; add "conformance: 0" to enable it'],
-    ],
-    [
-      'a requirement without any network or conformance check',
-      'requirements: { G5: 5 }',
-      [expect.stringContaining('can check G5; add "conformance: 0"')],
-    ],
-    [
-      'a requirement that "only" excludes',
-      `conformance: { points: 1, only: rumors }\nrequirements: { F2: 1 }`,
-      ['2: only peerster conform can check F2; add them to "conformance.only"'],
+      'a requirement that only a network can check',
+      'networks: []\nrequirements: { I1: 5 }',
+      ['1: only a network run can check I1; add a network'],
     ],
     [
       'a section from a later homework assignment',
-      'homework: 1\nconformance: 1\nrequirements: { Q: 5 }',
-      ['3: Q has points but is excluded by "only" or "homework"'],
+      'homework: 1\nrequirements: { Q: 5 }',
+      ['2: section Q has no requirements left to grade in this year and homework; remove it'],
+    ],
+    ['conformance points', 'conformance: 50', [expect.stringMatching(/^1: .*takes no points.*"requirements: /)]],
+    ['conformance options', 'conformance: { points: 4, only: G }', [expect.stringMatching(/takes no points/)]],
+    ['a requirement with 0 points', 'requirements: { O8: 0 }', [expect.stringContaining('under "waive"')]],
+    [
+      'removed keys',
+      'required: [G12]\npenalizeSharedFailures: true',
+      [
+        expect.stringMatching(/^1: the key "required" was removed; .*"requirements: /),
+        expect.stringMatching(/^2: the key "penalizeSharedFailures" was removed; delete/),
+      ],
     ],
     [
       'network timeouts that are too short for the profile',
@@ -132,7 +131,9 @@ describe('parseGradingFile', () => {
     [
       'a top-level list',
       '- a',
-      ['1: a grading file must be a map with "networks", "conformance" or both; see docs/reference/grading-file.md'],
+      [
+        '1: a grading file must be a map with keys such as "networks" and "requirements"; see docs/reference/grading-file.md',
+      ],
     ],
   ])('parseGradingFile reports the line number and an explanation for %s', (_, text, problems) => {
     expect(problemsOf(text)).toEqual(problems);
@@ -187,19 +188,15 @@ test('examples/grading.yaml parses and is worth 100 points', () => {
 });
 
 test.each([2018, 2019] as const)('the default grading file for %i is worth 100 points', (year) => {
-  expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, conformance: { points: 50 } });
+  expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, conformance: { only: undefined } });
 });
 
-test('a grading file that assigns no points extends the default configuration, for example by adding per-student commands', () => {
+test('a grading file without networks extends the default configuration, for example by adding per-student commands', () => {
   const changed = grading('programs: { student: Ann Lee, client: ./send }');
-  expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { points: 50 } });
-  expect(
-    grading(defaultGradingFile().replace('conformance: 50', 'conformance: 30\nrequirements: { G5: 20 }')).maxPoints,
-  ).toBe(100); // docs/guides/grading.md shows this example.
-  expect(grading('requirements: { G12: 0 }')).toMatchObject({
-    maxPoints: 100,
+  expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { only: undefined } });
+  expect(grading('requirements: { G5: 10, O: 20 }\nwaive: [O8]')).toMatchObject({
+    maxPoints: 130,
     networks: changed.networks,
-    requirements: { G12: 0 },
   });
   const all = { ...changed, commands: { build: 'make' } };
   expect([getCommandOverrides(all, 'Ann Lee'), getCommandOverrides(all, 'Bob')]).toEqual([
@@ -218,16 +215,25 @@ test('a grading file that assigns no points extends the default configuration, f
 
 test('a grading file\'s "homework" key excludes the requirements of later assignments', () => {
   const checkedIn = (text: string) =>
-    ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conformance?.only?.includes(requirement));
+    (['G5', 'W5', 'F1', 'Q1'] as const).filter((requirement) => grading(text).conformance?.only?.includes(requirement));
   expect([checkedIn('homework: 1'), checkedIn('homework: 2')]).toEqual([
     ['G5', 'W5'],
     ['G5', 'W5', 'F1'],
   ]);
-  expect(grading('homework: 1\nconformance: { points: 1, only: [files] }').conformance?.only).toEqual(['files']);
-  const own = grading('homework: 1\nconformance: 30\nrequirements: { O: 8, F1: 2, Q: 0 }');
-  const worths = [...pointsByRequirement(own)].filter(([, worth]) => worth > 0);
-  expect(worths.map(([requirement]) => requirement)).toEqual(['O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11', 'F1']);
-  expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([40, true]);
+  expect(grading('homework: 1\nconformance: [F1]').conformance?.only).toEqual(['F1']);
+  const own = grading('homework: 1\nnetworks: []\nrequirements: { O: 8, F1: 2 }');
+  expect([...own.requirements.keys()]).toEqual(['O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11', 'F1']);
+  expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([10, true]);
+});
+
+test('a grading file checks the requirements with points even if it turns off feedback', () => {
+  expect(grading('conformance: false').conformance).toBeUndefined();
+  expect(grading('conformance: false\nrequirements: { O8: 1 }').conformance).toEqual({ only: ['O8'] });
+});
+
+test("a section's points go to O4 in 2019 but not in 2018", () => {
+  const hasO4 = (year: number) => grading(`profile: ${year}\nrequirements: { O: 10 }`).requirements.has('O4');
+  expect([hasO4(2018), hasO4(2019)]).toEqual([false, true]);
 });
 
 test('the 2021 course profile adds file-sharing scenarios to the grading from homework 2 onward', () => {
@@ -235,8 +241,8 @@ test('the 2021 course profile adds file-sharing scenarios to the grading from ho
     Object.fromEntries(
       grading(`profile: 2021\nhomework: ${homework}`).networks.map(({ name, points }) => [name, points]),
     );
-  expect(pointsIn(1)).toEqual({ steady: 10, lossy: 20, partition: 20 });
-  expect(pointsIn(2)).toEqual({ ...pointsIn(1), files: 40, 'files-with-lost-reply': 10 });
+  expect(pointsIn(1)).toEqual({ steady: 20, lossy: 40, partition: 40 });
+  expect(pointsIn(2)).toEqual({ steady: 10, lossy: 20, partition: 20, files: 40, 'files-with-lost-reply': 10 });
 });
 
 test('docs/reference/grading-file.md contains the default grading file', () => {

@@ -6,7 +6,6 @@ import { describe, expect, test } from 'vitest';
 import type { SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
 import { defaultGradingFile, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
 import {
-  findCommonFailures,
   GradingQueue,
   mergeObservations,
   type QueuedSubmission,
@@ -120,16 +119,6 @@ describe('GradingQueue', () => {
   });
 });
 
-test('findCommonFailures attributes an error to the grader if three submissions fail with it', () => {
-  const failing = (name: string, failure: string) => submissionResult(name, { failure });
-  const own = failing('eve', 'main.go:3: undefined: x');
-  const identical = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
-  expect(findCommonFailures([...identical, own])).toMatchObject(
-    identical.map(({ submission }) => ({ submission, isGraderFailure: true })),
-  );
-  expect(findCommonFailures([...identical.slice(1), own])).toEqual([]);
-});
-
 const { path: root, write } = makeTestDirectory();
 
 test('ResultStore returns a result only if the submission name and fingerprint match', () => {
@@ -169,7 +158,7 @@ test('hashGradingInputs depends on the files, networks, commands and grader, but
   ];
   const fingerprint = await hashGradingInputs(submissionIn(directory), conditions);
   const otherPoints = gradingOf(
-    defaultGradingFile().replace('points: 10', 'points: 12').replace('conformance: 50', 'conformance: 48'),
+    `${defaultGradingFile().replace('points: 20', 'points: 12')}requirements: { G5: 8 }\nwaive: O8`,
   );
   expect(await hashGradingInputs(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
   const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));

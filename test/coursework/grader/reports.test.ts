@@ -21,7 +21,7 @@ import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
 
 const GRADING = grading(
-  `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconformance: { points: 10, only: [G5, G1] }\n`,
+  `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nrequirements: { G5: 5, G1: 5 }\n`,
 );
 const lost = run({
   assertionResults: [assertion('in order', true), assertion('no messages lost', false)],
@@ -40,7 +40,7 @@ const GRADED = gradeClass(GRADING, [
   }),
   submission('Carl', {
     networks: [{ name: 'ring', runs: [run()] }],
-    conformance: conformance({ G5: 'passed', G1: { note: 'no client' } }),
+    conformance: conformance({ G5: 'passed', G1: { note: 'no output', reason: { kind: 'silent' } } }),
   }),
   submission('Bob, B.', { failure: 'make: exit status 2; last output:\n  no "rule"' }),
 ]);
@@ -64,7 +64,7 @@ describe('grades.csv', () => {
     expect(head).toEqual([
       'student',
       'ring (10)',
-      'conform (10)',
+      'requirements (10)',
       'total',
       'max points',
       'first failure',
@@ -83,7 +83,7 @@ describe('grades.csv', () => {
         '60',
       ],
       ['Bob, B.', '0', '0', '0', '20', 'make: exit status 2', '', '60'],
-      ['Carl', '10', '5', '15', '20', 'no client; not tested: G1', '', '60'],
+      ['Carl', '10', '5', '15', '20', 'no output; this prevented the checks of G1', '', '60'],
       ['Zoë', '10', '10', '20', '20', '', '', '75'],
     ]);
   });
@@ -132,7 +132,7 @@ test('the Gradescope results contain the total score, one test per part, and all
     execution_time: 60,
     tests: [
       { name: 'ring', score: 5, max_score: 10, status: 'failed' },
-      { name: 'conform', score: 5, max_score: 10, status: 'failed' },
+      { name: 'requirements', score: 5, max_score: 10, status: 'failed' },
     ],
   });
   expect(results.output).toContain('0.012 s  127.0.0.1:4000 -> the node  rumor { text "<b>" }');

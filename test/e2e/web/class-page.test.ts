@@ -4,8 +4,8 @@ import { renderClassPage } from '../../../src/coursework/grader/pages.js';
 import { conformance, grading, submission } from '../../coursework/grader/submissions.js';
 import { test } from './browser.js';
 
-/** Seven requirements share 10 points, so the scores have several decimal places. */
-const GRADING = grading('conformance: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
+/** The requirements of a section share 10 points, so the scores have several decimal places. */
+const GRADING = grading('networks: []\nrequirements: { G: 10 }');
 const ALL_PASSED = {
   G1: 'passed',
   G2: 'passed',

@@ -274,7 +274,7 @@ async function checkBudgets(
   const got = budgets()
     .toSorted((one, other) => one - other)
     .join(', ');
-  if (got === '') throw new InconclusiveError('the node sent no search request');
+  if (got === '') throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
   if (!acceptable.includes(got))
     throw timingViolation(
       'Q3',
@@ -379,7 +379,7 @@ const expandingRingCheck: Check = {
     await harness.runClient({ keywords: 'list' });
     const budgets = () => only.packetsOf('searchRequest').map(({ budget }) => budget);
     if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
-      throw new InconclusiveError('the node sent no search request');
+      throw new InconclusiveError('the node sent no search request', { kind: 'silent' });
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
     const acceptable = harness.deadlines.course.decrementsAtOrigin ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
     if (!acceptable.includes(budgets().slice(0, 3).join(', ')))

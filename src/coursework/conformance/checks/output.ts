@@ -157,8 +157,7 @@ const clientFlagsCheck: Check = {
   },
   needsSockets: true,
   async run(harness) {
-    const good = await harness.tryClient({ text: 'hello' });
-    if (good.status !== 0) throw new InconclusiveError(`the client failed: ${good.lines.at(-1)?.text ?? good.reason}`);
+    await harness.runClient({ text: 'hello' });
     harness.markPassed('C4');
     const cases = [
       [{ text: 'x', file: 'y' }, 'ERROR (Bad argument combination)'],

@@ -313,6 +313,7 @@ export abstract class Harness {
       clientUnderTest === 'the node'
         ? `the node rejected the message: ${reason}`
         : `the client failed: ${reason}; use --client to specify the client command`,
+      { kind: clientUnderTest === undefined ? 'no-client' : 'crashed' },
     );
   }
 

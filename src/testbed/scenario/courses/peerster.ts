@@ -34,7 +34,6 @@ export const REQUIREMENT_SOURCES: Readonly<Record<string, readonly string[]>> = 
     'Q2',
     'Q3',
     'Q4',
-    'O4',
     'O13',
     'O14',
     'O15',
@@ -106,6 +105,9 @@ const readdress: DatagramFormat['readdress'] = (bytes, address) => {
   return encode(simple(packet.originalName, formatAddress(address), packet.contents), 'course');
 };
 
+/** Requirements that the 2019 course introduced: route rumors consume an ID, and the sender prints private messages. */
+const REQUIRED_SINCE_2019 = ['R1', 'I4', 'O4'];
+
 /** The 2018 edition of the EPFL course (CS-438). */
 export const COURSE_2018 = {
   usesPeersterProtocol: true,
@@ -138,11 +140,11 @@ export const COURSE_2018 = {
   decrementsAtOrigin: false,
 } as const satisfies Course;
 
-/** The 2019 edition of the EPFL course (CS-438). Its tests also require route rumors to consume an ID. */
+/** The 2019 edition of the EPFL course (CS-438). */
 export const COURSE_2019: Course = {
   ...COURSE_2018,
   times: { ackTimeout: 10_000, antiEntropy: 10_000 },
-  requiredIds: new Set([...COURSE_2018.requiredIds, 'R1', 'I4']),
+  requiredIds: new Set([...COURSE_2018.requiredIds, ...REQUIRED_SINCE_2019]),
   decrementsAtOrigin: true,
 };
 
