@@ -137,6 +137,13 @@ const CHECKS = {
     usage: '[--students=60] [--profile=2018|2021] [--jobs=N]',
     script: 'scripts/verify/grading/main.mjs',
   },
+  'grading-variants': {
+    summary: 'Grades every variant of the test nodes, and checks that the printed commands reproduce each failure.',
+    duration: '1 hour, or minutes with --quick',
+    requires: 'Go',
+    usage: '[--quick] [--jobs=4] [VARIANT]...',
+    script: 'scripts/verify/grading/variants.mjs',
+  },
   containers: {
     summary: 'Tests the image, the Compose file, and backup and restore from examples/containers.',
     duration: 'minutes',

@@ -16,7 +16,12 @@ import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
 import { REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
-import { type ConformanceReport, selectRelevantEntries, sortByGuideOrder } from '../conformance/report.js';
+import {
+  type ConformanceReport,
+  getRetestSelection,
+  selectRelevantEntries,
+  sortByGuideOrder,
+} from '../conformance/report.js';
 import type { Requirement, SkipReason } from '../conformance/requirement.js';
 import {
   type GradingConfig,
@@ -226,10 +231,14 @@ export interface GradeFailure {
  */
 function getProgramFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
   const { failure, networks, conformance } = result;
-  if (failure !== undefined) return [createProgramFailure(failure, '', conformCommand(grading))];
-  const unstarted = networks.flatMap(({ name, reasons = [] }) =>
-    reasons.map((reason) => createProgramFailure(reason, `in network ${name}`, networkCommand(grading, name, 1))),
-  );
+  const [first] = grading.networks;
+  if (failure !== undefined)
+    return [createProgramFailure(failure, '', first ? networkCommand(grading, first.name) : conformCommand(grading))];
+  const unstarted = networks.flatMap(({ name, runs, reasons = [] }) => {
+    const last = runs.at(-1);
+    const command = networkCommand(grading, name, last && last.seed + 1);
+    return reasons.map((reason) => createProgramFailure(reason, `in network ${name}`, command));
+  });
   const crashed = networks.flatMap(({ name, runs }) =>
     runs.flatMap(({ seed, result: { failures } }) =>
       failures.length === 0
@@ -287,7 +296,7 @@ function getRequirementFailures(
       return {
         ...problem,
         ...describeEvidence(requirement, check.evidence),
-        command: conformCommand(grading, requirement),
+        command: conformCommand(grading, getRetestSelection(check), check.state === 'warning'),
       };
     const command =
       first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
@@ -364,25 +373,23 @@ function getNetworkFailures(grading: GradingConfig, result: SubmissionResult): r
   });
 }
 
-/**
- * Returns the command that reruns a network in the submission's directory. Students download the network file from
- * their report page.
- */
-function networkCommand({ commands = {} }: GradingConfig, network: string, seed: number): string {
-  return `peerster network run ${formatShellWord(`${network}.yaml`)}${formatOptions({ seed, directory: '.', ...commands })}`;
+/** Returns the options that build and run a submission as the grader did. */
+function getProgramOptions({ commands = {} }: GradingConfig) {
+  return { directory: '.', ...commands, build: commands.build ?? (commands.node === undefined ? undefined : 'auto') };
 }
 
-/**
- * Returns the command that rebuilds the submission and checks the given requirement, or all requirements if none is
- * given. `peerster conform` does not support the 2021 protocol, so for that profile the command runs the first network
- * instead.
- */
-function conformCommand(grading: GradingConfig, requirement?: string): string {
-  const { year, networks, commands: { build, node, client } = {} } = grading;
-  if (!COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol && networks[0] !== undefined)
-    return networkCommand(grading, networks[0].name, networks[0].seed);
-  const flags = formatOptions({ only: requirement, profile: year, directory: '.', client });
-  return `${build === undefined ? '' : `${build} && `}peerster conform${flags}${node === undefined ? '' : ` -- ${node}`}`;
+/** Returns the command that reruns a network in the submission's directory. The command contains the network file. */
+function networkCommand(grading: GradingConfig, name: string, seed?: number): string {
+  const network = grading.networks.find((each) => each.name === name) as GradingScenario;
+  const options = formatOptions({ seed: seed ?? network.seed, ...getProgramOptions(grading) });
+  return `printf %s ${formatShellWord(network.files[0].text)} | peerster network run -${options}`;
+}
+
+/** Returns the command that builds the submission and checks the given requirements, or all requirements. */
+function conformCommand(grading: GradingConfig, only?: string, strict = false): string {
+  const { node, ...program } = getProgramOptions(grading);
+  const options = formatOptions({ only, strict, profile: grading.year, ...program });
+  return `peerster conform${options}${node === undefined ? '' : ` -- ${formatShellWord(node)}`}`;
 }
 
 /**

@@ -197,16 +197,13 @@ function stepsSection({ result: { steps, seconds } }: Grade): Section {
   };
 }
 
-/**
- * Returns the section with download links for the network files. The links are data URLs, so the page works without a
- * server.
- */
+/** Returns the section with the files that the networks reference. The links are data URLs and need no server. */
 function networksSection({ networks }: GradingConfig): Section | undefined {
-  if (networks.length === 0) return undefined;
-  const links = networks.flatMap(({ files }) => files).map((file) => `<li>${linkTo(file)}</li>`);
+  const links = networks.flatMap(({ files }) => files.slice(1)).map((file) => `<li>${linkTo(file)}</li>`);
+  if (links.length === 0) return undefined;
   return {
-    heading: 'Networks',
-    caption: 'To reproduce a run, save its network file in your submission directory.',
+    heading: 'Network files',
+    caption: 'Before you reproduce a run, save these files in your submission directory.',
     content: `<ul>${links.join('')}</ul>`,
   };
 }

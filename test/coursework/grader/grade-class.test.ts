@@ -240,7 +240,7 @@ test('gradeClass awards zero points to a submission that fails to build and repo
     parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
   });
   expect(gradeOf('profile: 2021', { failure }).failures[0]?.command).toBe(
-    'peerster network run steady.yaml --seed 1 --directory .',
+    expect.stringMatching(/^printf %s '.*' \| peerster network run - --seed 1 --directory \.$/s),
   );
 });
 

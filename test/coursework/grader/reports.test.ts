@@ -136,7 +136,9 @@ test('the Gradescope results contain the total score, one test per part, and all
     ],
   });
   expect(results.output).toContain('0.012 s  127.0.0.1:4000 -> the node  rumor { text "<b>" }');
-  expect(results.output).toContain('to reproduce: peerster network run ring.yaml --seed 1 --directory .');
+  expect(results.output).toMatch(
+    /to reproduce: printf %s '.*topology: ring.*' \| peerster network run - --seed 1 --directory \./s,
+  );
 });
 
 test('the JUnit report has one suite per submission and one failed test case per problem', () => {
@@ -166,9 +168,14 @@ describe('renderStudentPage', () => {
     expect(positions).not.toContain(-1);
   });
 
-  test("a student's feedback page embeds the network files as download links", () => {
-    const [, text = ''] = /download="ring.yaml" href="data:text\/plain;charset=utf-8,([^"]*)"/.exec(page) ?? [];
-    expect(decodeURIComponent(text)).toBe(GRADING.networks[0]?.files[0].text);
+  test("a student's feedback page embeds the files that a network references as download links", () => {
+    const files = [
+      { path: 'ring.yaml', text: '' },
+      { path: 'edges.txt', text: 'n1 n2\n' },
+    ] as const;
+    const networks = GRADING.networks.map((network) => ({ ...network, files }));
+    const withFiles = renderStudentPage({ ...GRADING, networks }, gradeOf('Carl'));
+    expect(withFiles).toContain('download="edges.txt" href="data:text/plain;charset=utf-8,n1%20n2%0A"');
   });
 
   test("a student's feedback page states the number of problems found", () => {
