@@ -41,11 +41,16 @@ type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 // protocol violations that the server observed.
 //
 // A program that fails to build or start counts as a failure, and so does an error from run for which
-// [Error.IsNodeFailure] is true. Grade returns any other error.
+// [Error.IsNodeFailure] is true. Grade returns any other error. If the server cannot identify the node in the
+// submission, the outcome is [OutcomeInvalid].
 func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*RunResult, error) {
 	network, err := StartNetwork(ctx, request)
-	if ReasonOf(err) == "PROGRAM_FAILED" {
-		return newRunResult(&pb.RunResult{Outcome: OutcomeFail, Reasons: []string{err.Error()}}), nil
+	if e := (*Error)(nil); errors.As(err, &e) && e.Reason == "PROGRAM_FAILED" {
+		outcome := OutcomeFail
+		if e.Metadata["unclear"] != "" {
+			outcome = OutcomeInvalid
+		}
+		return newRunResult(&pb.RunResult{Outcome: outcome, Reasons: []string{err.Error()}}), nil
 	}
 	if err != nil {
 		return nil, err

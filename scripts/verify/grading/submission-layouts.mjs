@@ -110,6 +110,15 @@ export const LAYOUTS = {
     moveFiles(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
   'with a cmd directory': (files) => ({ ...moveFiles(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
   'with a FlagSet': withFlagSet,
+  'with flags in help texts and comments': (files) => ({
+    ...files,
+    'client/main.go': files['client/main.go'].replace('"message to broadcast, or to send to -dest"', '"gossipAddr"'),
+    'notes.go': 'package main\n\n// flag.String("nodeaddr", "", "")\nconst usage = "the client takes \'-msg\'"\n',
+  }),
+  'with comments in go.mod': (files) => ({
+    ...files,
+    'go.mod': '// require nothing\nmodule (\n\t"example.org/Peerster" // ours\n)\n\n  go 1.21\n',
+  }),
   'with two modules': (files) => ({
     ...files,
     'go.mod': MODULE,

@@ -26,7 +26,8 @@ export function submission(directory: string): DeepPartial<ExternalProgram> {
  * Starts a network, runs `check` on it, and grades the nodes by the returned failures and their protocol violations.
  *
  * A program that fails to build or start counts as a failure, as does an error for which
- * `PeersterError.isNodeFailure` is true. Any other error is rethrown.
+ * `PeersterError.isNodeFailure` is true. Any other error is rethrown. If the server cannot identify the node in the
+ * submission, the outcome is INVALID.
  *
  * @example
  * ```ts
@@ -44,7 +45,8 @@ export async function grade(options: NetworkOptions, check: GradeFunction): Prom
     return await network.result({ failures: await runCheck(network, check) });
   } catch (error) {
     if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;
-    return new RunResult(RunResultMessage.fromPartial({ outcome: Outcome.OUTCOME_FAIL, reasons: [error.message] }));
+    const outcome = error.metadata['unclear'] === undefined ? Outcome.OUTCOME_FAIL : Outcome.OUTCOME_INVALID;
+    return new RunResult(RunResultMessage.fromPartial({ outcome, reasons: [error.message] }));
   }
 }
 

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { findRecipe } from '../../../../src/testbed/external/build/recipes/find-recipe.js';
 import type { Recipe, RecipeOptions } from '../../../../src/testbed/external/build/recipes/recipe.js';
+import { requires } from '../../../support/requires.js';
 
 /** Returns the recipe for a source tree given as a map from paths to file contents. */
 function recipeFor(
@@ -37,7 +38,54 @@ const CLIENT = { 'client/main.go': goFile('main', ['flag'], GO_CLIENT) };
  */
 const SCRIPT = 'chmod +x Peerster';
 
-describe('findRecipe for Go', () => {
+describe('findRecipe for Go', requires('go'), () => {
+  test.each([
+    'flag.String("dest", "", "gossipAddr")',
+    'flag.String("dest", "-gossipAddr", "")',
+    'flag.StringVar(&dest, "dest", "", "nodeaddr")',
+    'fmt.Println("-gossipAddr")',
+    `usage("see '-gossipAddr' or {gossipAddr: x}")`,
+    'const help = "gossipAddr"',
+    '// import "example.org/gossipnode"',
+  ])('findRecipe does not mistake a client for a node because of %s', (mention) => {
+    const client = { 'client/main.go': goFile('main', ['flag'], `${GO_CLIENT}\n${mention}`) };
+    expect(recipeFor({ 'main.go': goFile('main', ['flag'], GO_NODE), ...client }).client).toBe(
+      `./client/client ${CLIENT_FLAGS}`,
+    );
+    expect(() => recipeFor(client)).toThrow('cannot find a main package');
+  });
+
+  test('findRecipe does not pass a flag whose definition is commented out', () => {
+    const main = goFile(
+      'main',
+      ['flag'],
+      `${GO_NODE}\n// flag.Int("rtimer", 0, "")\nvar s = "-simple is not supported"`,
+    );
+    expect(recipeFor({ 'main.go': main }).node).toBe(`./Peerster ${NODE_FLAGS}`);
+  });
+
+  test('findRecipe does not guess between unrelated nodes or clients, and lets the node command decide', () => {
+    const [node, client] = [goFile('main', ['flag'], GO_NODE), CLIENT['client/main.go']];
+    const nodes = { 'old/main.go': node, 'new/node/main.go': node };
+    expect(() => recipeFor(nodes)).toThrow('found more than one main package');
+    expect(recipeFor(nodes, { node: './new/node/Peerster' })).toMatchObject({
+      directory: '',
+      build: ['cd new/node && go build -o Peerster .'],
+    });
+    expect(recipeFor({ 'main.go': node, 'a/main.go': client, 'b/main.go': client }).client).toBeUndefined();
+  });
+
+  test('findRecipe reads go.mod as Go does', () => {
+    const main = { 'main.go': goFile('main', ['flag', 'example.org/x/wire'], GO_NODE), 'wire/wire.go': 'package wire' };
+    const goMod = '// require nothing\n module (\n"example.org/x"// ours\n)\n\tgo 1.20\n';
+    expect(recipeFor({ ...main, 'go.mod': goMod })).toMatchObject({
+      fetch: [],
+      trial: [expect.stringContaining('go 1.20')],
+    });
+    expect(recipeFor({ ...main, 'go.mod': goMod }).files).toEqual({});
+    expect(() => recipeFor({ ...main, 'go.mod': 'module a b' })).toThrow(/^cannot parse go\.mod:1: [^;]*$/);
+  });
+
   test("findRecipe builds a Go module without dependencies using the course's standard commands", () => {
     const files = {
       'go.mod': 'module example.org/Peerster\n\ngo 1.21\n',
@@ -485,7 +533,20 @@ describe('findRecipe for Python', () => {
       ":all: protobuf 'a[b]>1' 2>",
     );
     const unclosed = `[project]\ndependencies = [\n${'#'.repeat(79)}\n`;
-    expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': unclosed }).fetch).toEqual([]);
+    expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': unclosed })).toThrow(
+      /^cannot parse pyproject\.toml.*; specify the commands/,
+    );
+    const commented = '[project] # ours\ndependencies = [\n  "six", # "not this" isn\'t one\n]\n';
+    expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': commented }).fetch.at(-1)).toContain(':all: six 2>');
+  });
+
+  test.each([
+    'x = 1  # like "--gossipAddr"',
+    '"""Uses\n"--gossipAddr"\n"""',
+    'add_argument("--to", help="gossipAddr")',
+  ])('findRecipe does not mistake a Python client for a node because of %j', (mention) => {
+    const { client } = recipeFor({ 'main.py': PYTHON_NODE, 'client.py': `${mention}\n${PYTHON_CLIENT}` });
+    expect(client).toMatch(/^python3 client\.py /);
   });
 
   test.each([
@@ -615,7 +676,7 @@ describe('findRecipe for JavaScript and TypeScript', () => {
 
   test('findRecipe installs npm packages without running scripts, compiles TypeScript and runs the output in outDir', () => {
     const manifest = '{ "devDependencies": { "typescript": "5.0.0" } }';
-    const config = '{ "compilerOptions": { /* all */ "outDir": "./dist/", "rootDir": "./src" } }';
+    const config = '{ "compilerOptions": { /* "outDir": "no", */ "outDir": "./dist/", "rootDir": "./src", } }';
     const files = {
       'src/main.ts': SOURCE,
       'package.json': manifest,
@@ -647,6 +708,15 @@ describe('findRecipe for Rust', () => {
       node: `.peerster/peerster ${twoDashes(NODE_FLAGS)}`,
       client: `.peerster/client ${twoDashes(CLIENT_FLAGS)}`,
     });
+  });
+
+  test.each([
+    ['[dependencies] # ours\n# the codec\nprost = "0.13"', 1],
+    ["[target.'cfg(unix)'.dependencies]\nlibc = '0.2'", 1],
+    ['[dependencies]\n# prost = "0.13"\n[[bin]] # the node\nname = "peerster"', 0],
+  ])('findRecipe reads Cargo.toml as TOML: %j', (rest, fetches) => {
+    const { fetch, node } = recipeFor({ ...FILES, 'Cargo.toml': `[package]\nname = 'peerster'\n${rest}\n` });
+    expect([fetch.length, node]).toEqual([fetches, `.peerster/peerster ${twoDashes(NODE_FLAGS)}`]);
   });
 
   test('findRecipe deletes the submitted cargo configuration before fetching crates', () => {
@@ -715,7 +785,9 @@ describe('findRecipe for other build systems', () => {
       'main.c': '"-gossipAddr" "-UIPort"',
       'client.c': '',
     });
-    const named = 'test -x client || make client; test -x peerster || make peerster';
+    const named = ['client', 'peerster']
+      .map((name) => `test -x ${name} || ! make -n ${name} > /dev/null 2>&1 || make ${name}`)
+      .join('; ');
     expect(build).toEqual(["sed -i 's/\\r$//' Makefile", 'make', named]);
     expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
   });
@@ -775,7 +847,7 @@ describe('findRecipe for other build systems', () => {
       "used Peerster and client/client as submitted, because the node's source code was not found",
     ]);
     expect(() => recipeFor({ Peerster: '\u00cf\u00fa\u00ed\u00fe' })).toThrow(
-      /^Peerster was built for macOS, and the node's source code was not found$/,
+      /^Peerster was built for macOS, and the node's source code was not found; specify the commands/,
     );
   });
 

@@ -47,7 +47,8 @@ async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunRes
     except PeersterError as error:
         if error.reason != "PROGRAM_FAILED":
             raise
-        return RunResult(Outcome.FAIL, [error.message])
+        # The submission may be correct if the server could not identify its node.
+        return RunResult(Outcome.INVALID if "unclear" in error.metadata else Outcome.FAIL, [error.message])
 
 
 async def _collect_failures(scenario: Scenario, network: Network) -> list[str]:

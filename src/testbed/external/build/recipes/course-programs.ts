@@ -7,35 +7,59 @@
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../../scenario/courses/since-2021.js';
 import { noRecipeError, type Recipe } from './recipe.js';
-import { pathDepth, type Source } from './source-tree.js';
+import { directoryOf, isInside, type Source } from './source-tree.js';
 
 const { programs } = COURSE_2018;
 
 /**
- * Matches string literals, which are captured in group 1, as well as comments and Go struct tags, which are not
- * captured. Recognizes C-style comments and lines that start with `# `.
+ * Matches string literals, which are captured in group 1, as well as comments, Python docstrings and Go struct tags,
+ * which are not captured. A `#` starts a comment unless it starts a Rust attribute, a shebang or a C macro.
  */
 export const STRING_OR_COMMENT_PATTERN =
-  /`(?:json|xml|yaml):[^`]*`|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)|\/\/.*|\/\*[^]*?(?:\*\/|(?![^]))|^[ \t]*# .*/gm;
+  /`(?:json|xml|yaml):[^`]*`|"""[^]*?"""|'{3}[^]*?'{3}|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)|\/\/.*|\/\*[^]*?(?:\*\/|(?![^]))|(?<![.\w"])#(?![[!]|define\b).*/gm;
+
+/** Matches a string literal that consists of one flag, such as `"msg"`, `"-msg="` or `"-m, --msg <text>"`. */
+const FLAG_LITERAL = /^.(?:-\w, ?)?-{0,2}\w+(?:=(?:%\w+)?| [<[][\w:.]+[>\]])?.$/;
+
+/**
+ * Matches the code before a literal that is only text: a help text or a default value, an argument of a call that
+ * prints, or an argument that follows the name of another flag.
+ */
+const BEFORE_TEXT_LITERAL =
+  /(?:(?:help|usage|description|default|metavar)\s*[:=(]\s*|(?:print\w*|\b(?:log|fatal|panic|error|warn|debug|info)(?:f|ln)?)!?\([^()]*|\.(?:Bool|Duration|Float|Int|String|Uint|Var)\w*\([^()"]*"\w{2,}"[^()]*)$/i;
+
+/** Number of characters before a literal that are matched against `BEFORE_TEXT_LITERAL`. */
+const CONTEXT_CHARS = 200;
+
+/** Removes the comments from source code, and empties the string literals that merely mention a flag. */
+function removeMentions(text: string, name: string): string {
+  if (!text.includes(name)) return '';
+  return text.replace(STRING_OR_COMMENT_PATTERN, (_, literal: string | undefined, at: number) => {
+    if (!literal?.includes(name)) return literal ?? '';
+    const before = text.slice(Math.max(0, at - CONTEXT_CHARS), at);
+    return FLAG_LITERAL.test(literal) && !BEFORE_TEXT_LITERAL.test(before) ? literal : '""';
+  });
+}
 
 /**
  * Finds a flag name used as a whole string literal, an object key or a property of `argv`, and returns it with its
- * leading dashes. Mentions in comments or help texts are ignored.
+ * leading dashes. This is weaker evidence than `definesFlag`, but also covers constants and handwritten parsers.
  */
 function findFlag(text: string, name: string): string | undefined {
-  if (!text.includes(name)) return undefined;
-  const code = text.replace(STRING_OR_COMMENT_PATTERN, '$1');
   const [string, key, property] = [
-    `(?<=["'\`]-{0,2}${name})(?==?["'\`])`,
+    `(?<=(?:["'\`]|, ?-)-{0,2}${name})(?==?["'\`]| [<[])`,
     `(?<=[{,\\]]\\s*${name})(?=\\s*:)`,
     `(?<=\\bargv\\.${name})`,
   ];
-  return new RegExp(`-{0,2}\\b${name}\\b(?:${string}|${key}|${property})`).exec(code)?.[0];
+  return new RegExp(`-{0,2}\\b${name}\\b(?:${string}|${key}|${property})`).exec(removeMentions(text, name))?.[0];
 }
 
 /** Whether the source code defines the flags of a course node. */
 export function definesNodeFlags(text: string): boolean {
-  return findFlag(text, programs.identifyingFlag) !== undefined || importsNodeLibrary(text) || isSince2021(text);
+  if (importsNodeLibrary(text) || isSince2021(text)) return true;
+  const name = programs.identifyingFlag;
+  // A program that defines -msg is a client, unless it clearly defines the node's flag as well.
+  return findFlag(text, name) !== undefined && (definesFlag(text, name) || !definesFlag(text, 'msg'));
 }
 
 function isSince2021(text: string): boolean {
@@ -47,7 +71,8 @@ function isSince2021(text: string): boolean {
  * all node flags and acts as its own client.
  */
 export function importsNodeLibrary(text: string): boolean {
-  return /^[ \t]*(?:from|import) gossipnode\b|\/gossipnode"/m.test(text);
+  const code = text.includes('gossipnode') ? text.replace(STRING_OR_COMMENT_PATTERN, '$1') : '';
+  return /^[ \t]*(?:from|import) gossipnode\b|\/gossipnode"/m.test(code);
 }
 
 /**
@@ -64,7 +89,7 @@ export function definesClientFlags(text: string): boolean {
 
 /**
  * Selects the program that implements the node. Prefers a program that defines the node flags itself. If the flags are
- * defined only in one of the other `sources`, selects the non-client program with the shallowest path.
+ * defined only in one of the other `sources`, selects the outermost program that is not a client.
  *
  * @throws PROGRAM_FAILED if the choice is ambiguous.
  */
@@ -74,28 +99,42 @@ export function findNodeProgram<T extends Source>(
   what: string,
 ): T | undefined {
   const others = programs.filter(({ text }) => !definesClientFlags(text));
-  const direct = chooseShallowestSource(others, `${what} with -gossipAddr`, ({ text }) => definesNodeFlags(text));
-  return (
-    direct ?? (sources.some(({ text }) => definesNodeFlags(text)) ? chooseShallowestSource(others, what) : undefined)
-  );
+  const direct = others.filter(({ text }) => definesNodeFlags(text));
+  if (direct.length > 0) return chooseNode(direct, `${what} with -gossipAddr`);
+  return sources.some(({ text }) => definesNodeFlags(text)) ? chooseNode(others, what) : undefined;
 }
 
 /**
- * Returns the matching source with the shallowest path, or undefined if no source matches.
+ * Returns the node among the candidates, or undefined if there are no candidates.
  *
- * @throws PROGRAM_FAILED if several matching sources are equally shallow, which makes the choice ambiguous.
+ * @throws PROGRAM_FAILED if the choice is ambiguous.
  */
-export function chooseShallowestSource<T extends Source>(
-  sources: readonly T[],
-  what: string,
-  matches: (source: T) => boolean = () => true,
-): T | undefined {
-  const candidates = sources.filter(matches);
-  const depth = Math.min(...candidates.map(({ path }) => pathDepth(path)));
-  const [first, second] = candidates.filter(({ path }) => pathDepth(path) === depth);
-  if (second === undefined) return first;
+export function chooseNode<T extends Source>(candidates: readonly T[], what: string): T | undefined {
+  const node = chooseProgram(candidates, programs.identifyingFlag);
+  if (node !== undefined || candidates.length === 0) return node;
   const names = candidates.map(({ path }) => path || 'the top-level directory').join(', ');
   throw noRecipeError(`found more than one ${what}: ${names}`);
+}
+
+/**
+ * Returns the client among the candidates, or undefined if there is none or the choice is ambiguous. Ambiguity is not
+ * an error here, because the user may have specified the client or may not need one.
+ */
+export function chooseClient<T extends Source>(candidates: readonly T[]): T | undefined {
+  return chooseProgram(candidates, 'msg');
+}
+
+/**
+ * Returns the only candidate whose directory contains all other candidates, such as a program with an old copy of
+ * itself in a subdirectory. If some candidates clearly define `flag`, the others are not considered.
+ */
+function chooseProgram<T extends Source>(candidates: readonly T[], flag: string): T | undefined {
+  const defining = candidates.filter(({ text }) => definesFlag(text, flag));
+  const best = defining.length > 0 ? defining : candidates;
+  // The path of a Go package is already a directory.
+  const homeOf = ({ path }: Source) => (/\.(?:py|java|rs|[cm]?[jt]s)$/.test(path) ? directoryOf(path) : path);
+  const outermost = best.filter((outer) => best.every((inner) => isInside(inner.path, homeOf(outer))));
+  return outermost.length === 1 ? outermost[0] : undefined;
 }
 
 /**
@@ -165,7 +204,7 @@ function definesFlag(text: string, name: string): boolean {
     String.raw`\.(?:Bool|Duration|Float|Int|String|Uint)\w*\("${name}"\s*,(?!(?:"[^"]*"|\([^()]*\)|[^"(),])*\))`,
     String.raw`\{\s*"${name}",[^,]+,[^,]+,`,
   ];
-  return new RegExp(forms.join('|')).test(text);
+  return new RegExp(forms.join('|')).test(removeMentions(text, name));
 }
 
 /** Returns a human-readable description of where the node and the client were found, for use in `Recipe.steps`. */

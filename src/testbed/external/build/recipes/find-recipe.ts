@@ -5,7 +5,7 @@
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
 import {
-  chooseShallowestSource,
+  chooseClient,
   clientFlags,
   definesClientFlags,
   definesNodeFlags,
@@ -14,6 +14,7 @@ import {
   nodeCommand,
 } from './course-programs.js';
 import { createStartScript, findGoRecipe } from './go-recipe.js';
+import { type CargoManifest, hasCargoDependencies, readCargoManifest } from './manifests.js';
 import { convertLineEndings, noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import { findJavaScriptRecipe, findPythonRecipe, isTestFile, planPythonInstall } from './script-recipes.js';
 import {
@@ -69,6 +70,22 @@ export function findRecipe(tree: SourceTree, options: RecipeOptions = {}): Recip
 }
 
 /**
+ * Returns the root of the project within a submission. If no recipe matches, for example because files are missing,
+ * returns the directory that contains all manifests, or else the top-level directory.
+ */
+export function findProjectRoot(tree: SourceTree): string {
+  try {
+    return findRecipe(tree, { allowMissingPackages: true }).directory;
+  } catch (error) {
+    if (!(error instanceof PeersterError)) throw error;
+    const manifests = tree.paths.filter((path) =>
+      /^(?:go\.mod|Cargo\.toml|pyproject\.toml|pom\.xml)$/.test(nameOf(path)),
+    );
+    return commonDirectory(manifests.map(directoryOf));
+  }
+}
+
+/**
  * Returns whether the user's commands must run in the submission's top-level directory instead of the recipe's
  * directory. This is the case if a Makefile, or a file that the commands refer to, exists at the top level but not in
  * the recipe's directory. Always returns false if the commands run a program that the recipe builds.
@@ -82,8 +99,10 @@ function needsTopLevel({ paths }: SourceTree, recipe: Recipe, known: RecipeOptio
   );
   const exists = (path: string): boolean => paths.some((each) => isInside(each, path));
   const files = ['Makefile', ...words].map((word) => joinPath(...word.split('/')));
+  // The file itself may not exist until the build has run, so its directory counts too.
+  const places = [...files, ...files.map(directoryOf).filter((path) => path !== '')];
   return (
-    words.length > 0 && !isBuilt && files.some((path) => exists(path) && !exists(joinPath(recipe.directory, path)))
+    words.length > 0 && !isBuilt && places.some((path) => exists(path) && !exists(joinPath(recipe.directory, path)))
   );
 }
 
@@ -106,6 +125,7 @@ function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
     bin: recipe.bin && joinPath(home, recipe.bin),
     build: recipe.build.map(inside),
     node: `sh ${start} ${recipe.node}`,
+    client: recipe.client && `sh ${start} ${recipe.client}`,
   };
 }
 
@@ -121,7 +141,8 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOption
   const scripts = files.filter(
     ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && definesClientFlags(text),
   );
-  const script = scripts.find(({ path }) => isInside(path, narrow.directory)) ?? scripts[0];
+  const inside = scripts.filter(({ path }) => isInside(path, narrow.directory));
+  const script = chooseClient(inside.length > 0 ? inside : scripts);
   if (script === undefined) return withMakefileClient(tree, narrow);
   const recipe = moveToCommonDirectory(narrow, directoryOf(script.path));
   const isPython = !/\.[cm]?js$/.test(script.path);
@@ -186,24 +207,26 @@ const FOREIGN_MAGIC = {
  */
 function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   const files = readMatchingSources(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
-  const candidates = files.toSorted((a, b) => pathDepth(a.path) - pathDepth(b.path));
-  const node = candidates.find(
-    ({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))),
-  );
+  const candidates = files
+    .filter(({ text }) => isProgram(text))
+    .toSorted((a, b) => pathDepth(a.path) - pathDepth(b.path));
+  // A script that mentions a flag is usually a test that starts nodes, so scripts must define the flag.
+  const hasFlag = ({ text }: Source, name: string, isDefined: (text: string) => boolean): boolean =>
+    text.startsWith(SCRIPT_MAGIC) ? isDefined(text) : text.includes(name);
+  const node =
+    candidates.find(({ path }) => /^peerster$/i.test(nameOf(path))) ??
+    onlyOne(
+      candidates.filter((each) => nameOf(each.path) !== 'client' && hasFlag(each, 'gossipAddr', definesNodeFlags)),
+    );
   if (node === undefined) return undefined;
   const [, system] = Object.entries(FOREIGN_MAGIC).find(([start]) => node.text.startsWith(start)) ?? [];
   if (system !== undefined)
-    throw new PeersterError(
-      'PROGRAM_FAILED',
-      `${node.path} was built for ${system}, and the node's source code was not found`,
-    );
+    throw noRecipeError(`${node.path} was built for ${system}, and the node's source code was not found`);
   const directory = directoryOf(node.path);
-  const client = candidates.find(
-    ({ path, text }) =>
-      isInside(path, directory) &&
-      isProgram(text) &&
-      (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
-  );
+  const others = candidates.filter((each) => each !== node && isInside(each.path, directory));
+  const client =
+    others.find(({ path }) => nameOf(path) === 'client') ??
+    onlyOne(others.filter((each) => hasFlag(each, 'UIPort', definesClientFlags) && !each.text.includes('gossipAddr')));
   const programs = [node, ...(client === undefined ? [] : [client])];
   const scripts = programs
     .filter(({ text }) => text.startsWith(SCRIPT_MAGIC))
@@ -216,6 +239,11 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
     ...nodeCommand(`./${found[0]}`, [{ text: '"UIPort"' }]),
     client: client === undefined ? undefined : `./${found[1]} ${clientFlags('')}`,
   };
+}
+
+/** Returns the only item of a list, or undefined if the list is empty or has several items. */
+function onlyOne<T>(items: readonly T[]): T | undefined {
+  return items.length === 1 ? items[0] : undefined;
 }
 
 function isProgram(text: string): boolean {
@@ -254,22 +282,22 @@ function createBuildToolRecipe(
   command: string,
 ): Recipe | undefined {
   const directory = directoryOf(file);
-  const files = tree.paths.filter((path) => isInside(path, directory) && /\.\w+$/.test(path));
+  const files = tree.paths.filter((path) => isInside(path, directory) && /\.(?!md$)\w+$/.test(path));
   const sources = files.map((path) => ({ text: tree.read(path) }));
   if (!sources.some(({ text }) => definesNodeFlags(text))) return undefined;
-  const client = programs.find((name) => /client/i.test(name));
-  const others = programs.filter((name) => name !== client);
-  const node =
-    others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
+  const client = onlyOne(programs.filter((name) => /client/i.test(name)));
+  const others = programs.filter((name) => !/client/i.test(name));
+  const node = onlyOne(others) ?? onlyOne(others.filter((name) => /peerster|gossip|node/i.test(nameOf(name))));
   if (node === undefined) throw noRecipeError(`cannot determine which program in ${file} is the node`);
-  const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
+  const make = (name: string): string =>
+    `test -x ${formatShellWord(name)} || ! make -n ${formatShellWord(name)} > /dev/null 2>&1 || make ${formatShellWord(name)}`;
   return {
     directory,
     steps: [
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
     // The default target does not always build the programs. For example, it may only print help. Build any missing
-    // programs by name, and ignore a failure to build the client.
+    // programs by name. A name without a rule was detected wrongly, which is not a build failure.
     build: [
       convertLineEndings(nameOf(file)),
       command,
@@ -339,9 +367,8 @@ function programsOfScript(text: string): string[] {
 }
 
 /** A binary target of a Cargo package. */
-interface Binary {
+interface Binary extends Source {
   readonly name: string;
-  readonly text: string;
 }
 
 /** Configuration files that could make cargo or rustup run submitted code while fetching dependencies. */
@@ -355,15 +382,15 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
   const [outermost] = manifests;
   if (outermost === undefined) return undefined;
   const directory = directoryOf(outermost);
-  const binaries = manifests.flatMap((manifest) => binariesOf(tree, manifest));
   const sources = readMatchingSources(tree, (path) => path.endsWith('.rs') && isInside(path, directory));
-  const node = binaries.find(({ text }) => definesNodeFlags(text)) ?? onlyBinary(sources, binaries);
+  if (!sources.some(({ text }) => definesNodeFlags(text))) return undefined;
+  const packages = manifests.map((path) => ({ path, manifest: readCargoManifest(tree, path, path === outermost) }));
+  const binaries = packages.flatMap(({ path, manifest }) => binariesOf(tree, directoryOf(path), manifest));
+  const node = findNodeProgram(binaries, sources, 'Rust binary');
   if (node === undefined) return undefined;
-  const client = binaries.find(({ text }) => definesClientFlags(text));
+  const client = chooseClient(binaries.filter(({ text }) => definesClientFlags(text)));
   const programs = client === undefined ? [node] : [node, client];
-  const hasDependencies = manifests.some((manifest) =>
-    /^\[(?:[\w.-]+\.)?(?:dev-|build-)?dependencies(?:\]\s*\n\s*[\w"-]|\.)/m.test(tree.read(manifest)),
-  );
+  const hasDependencies = packages.some(({ manifest }) => hasCargoDependencies(manifest));
   return {
     directory,
     steps: [
@@ -387,34 +414,23 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
  * Returns a package's binaries: those declared in its manifest, and those that Cargo discovers in `src/main.rs` and
  * `src/bin`.
  */
-function binariesOf(tree: SourceTree, manifest: string): Binary[] {
-  const directory = directoryOf(manifest);
-  const text = tree.read(manifest);
-  const [, ...parts] = text.split(/^\[\[bin\]\]\s*$/m);
-  const named = parts.map((part) => ({ name: valueIn(part, 'name'), path: valueIn(part, 'path') }));
-  const found = tree.paths.filter((path) => isInside(path, directory)).map((path) => pathRelativeTo(directory, path));
-  const automatic = found.flatMap((path) => {
-    const name =
-      path === 'src/main.rs' ? valueIn(text, 'name') : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(path)?.[1];
-    return name === undefined || named.some((each) => each.path === path) ? [] : [{ name, path }];
+function binariesOf(tree: SourceTree, directory: string, { package: own, bin = [] }: CargoManifest): Binary[] {
+  const automatic = tree.paths
+    .filter((path) => isInside(path, directory))
+    .flatMap((path) => {
+      const inside = pathRelativeTo(directory, path);
+      const name = inside === 'src/main.rs' ? own?.name : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(inside)?.[1];
+      return name === undefined ? [] : [{ name, path }];
+    });
+  const declared = bin.flatMap(({ name, path }) => {
+    const file =
+      path === undefined ? automatic.find((each) => each.name === name)?.path : joinPath(directory, ...path.split('/'));
+    return name !== undefined && file !== undefined && tree.paths.includes(file) ? [{ name, path: file }] : [];
   });
-  return [...named, ...automatic].flatMap(({ name, path }) => {
-    const file = joinPath(directory, path ?? `src/bin/${name}.rs`);
-    return name !== undefined && tree.paths.includes(file) ? [{ name, text: tree.read(file) }] : [];
-  });
-}
-
-/**
- * Returns the non-client binary if there is exactly one. This is the fallback for projects that define the node flags
- * outside the main file.
- */
-function onlyBinary(sources: readonly Source[], binaries: readonly Binary[]): Binary | undefined {
-  const [only, ...others] = binaries.filter(({ text }) => !definesClientFlags(text));
-  return others.length === 0 && sources.some(({ text }) => definesNodeFlags(text)) ? only : undefined;
-}
-
-function valueIn(text: string, key: string): string | undefined {
-  return new RegExp(`^${key}\\s*=\\s*"([^"]+)"`, 'm').exec(text)?.[1];
+  const discovered = automatic.filter(
+    ({ name, path }) => own?.autobins !== false && !declared.some((each) => each.name === name || each.path === path),
+  );
+  return [...declared, ...discovered].map((binary) => ({ ...binary, text: tree.read(binary.path) }));
 }
 
 const RESOURCES = 'src/main/resources';
@@ -435,11 +451,7 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   if (node === undefined) return undefined;
   const directory = projectDirectory(tree, node);
   const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
-  const client = chooseShallowestSource(
-    mainClasses,
-    'client class',
-    (each) => sources.includes(each) && definesClientFlags(each.text),
-  );
+  const client = chooseClient(mainClasses.filter((each) => sources.includes(each) && definesClientFlags(each.text)));
   const jars = tree.paths.filter(
     (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );

@@ -5,8 +5,9 @@
 // go.mod files and rewrites import paths in a copy of the submission, but does not change any other code.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
-import { formatShellWord } from '../../../scenario/programs/commands.js';
+import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
 import {
+  chooseClient,
   clientFlags,
   definesClientFlags,
   describePrograms,
@@ -15,6 +16,7 @@ import {
   nodeCommand,
   STRING_OR_COMMENT_PATTERN,
 } from './course-programs.js';
+import { type GoMod, readGoMod } from './manifests.js';
 import { type Recipe, type RecipeOptions, SKIPPED_DIRECTORIES } from './recipe.js';
 import {
   commonDirectory,
@@ -39,10 +41,14 @@ interface GoProgram {
  *
  * @throws PROGRAM_FAILED if the main package is ambiguous or one of the submission's own packages is missing.
  */
-export function findGoRecipe(tree: SourceTree, { isInPlace = false }: RecipeOptions): Recipe | undefined {
+export function findGoRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
+  const { isInPlace = false } = options;
   const packages = readGoPackages(tree);
   const mains = packages.filter(({ isMain }) => isMain);
-  const node = findNodeProgram(mains, packages, 'main package');
+  // A command such as ./hw2/Peerster selects the main package in its directory.
+  const wanted = joinPath(...directoryOf(splitShellWords(options.node ?? '')[0] ?? '').split('/'));
+  const selected = mains.find(({ path }) => wanted !== '' && path === wanted);
+  const node = selected ?? findNodeProgram(mains, packages, 'main package');
   if (node === undefined) return undefined;
   const client = findClient(packages, node) ?? (importsNodeLibrary(node.text) ? node : undefined);
   const programs = assignModules(tree, packages, node, client);
@@ -118,8 +124,13 @@ function findClient(packages: readonly GoPackage[], node: GoPackage): GoPackage 
     );
     return { ...main, text: [main, ...imported].map(({ text }) => text).join('\n') };
   });
-  const clients = [...mains, ...whole].filter(({ text }) => definesClientFlags(text));
-  return clients.find(({ path }) => nameOf(path) === 'client') ?? clients[0];
+  const clients = mains.flatMap(
+    (main, at) => [main, whole[at] as GoPackage].find(({ text }) => definesClientFlags(text)) ?? [],
+  );
+  const named = clients.filter(({ path }) => nameOf(path) === 'client');
+  return (
+    named.find(({ path }) => path === joinPath(node.path, 'client')) ?? chooseClient(named.length > 0 ? named : clients)
+  );
 }
 
 function assignModules(
@@ -138,7 +149,7 @@ function assignModules(
   const isShared =
     own?.directory === module.directory ||
     (own === undefined && isInside(client.path, module.directory) && isImportable(module.directory, client));
-  const clientModule = isShared ? module : (own ?? { directory: client.path, path: 'client', isDeclared: false });
+  const clientModule = isShared ? module : (own ?? { directory: client.path, path: 'client' });
   return [...programs, { program: client, module: clientModule }];
 }
 
@@ -150,7 +161,7 @@ function assignModules(
  */
 function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, packages: readonly GoPackage[]): void {
   // Skip the check if go.mod mentions other modules whose paths are nested under this module's path.
-  if (!module.isDeclared || tree.read(joinPath(module.directory, 'go.mod')).includes(`${module.path}/`)) return;
+  if (module.goMod === undefined || module.goMod.modules.some((path) => isInside(path, module.path))) return;
   const needed = new Set([program]);
   for (const { imports, path: from, text } of needed) {
     // Skip packages with build constraints, because some of their files may be for other platforms.
@@ -194,14 +205,15 @@ function prepareModule(
     .toSorted();
   const remote = dependencies.filter((path) => /^[^/]+\./.test(path)).map((path) => formatShellWord(currentName(path)));
   const file = joinPath(module.directory, 'go.mod');
-  const goMod = module.isDeclared ? tree.read(file) : `module ${module.path}\n`;
+  const { goMod } = module;
+  const text = goMod ? tree.read(file) : `module ${module.path}\n`;
   const hasVendorDirectory = isVendored(tree, module, dependencies);
-  const needsFetch = !hasVendorDirectory && (dependencies.length > 0 || /^[ \t]*require\b/m.test(goMod));
+  const needsFetch = !hasVendorDirectory && (dependencies.length > 0 || (goMod?.modules.length ?? 0) > 0);
   const moved = hasVendorDirectory ? [] : movedModules(dependencies, goMod);
   // Leave the go.mod file of a vendored module unchanged. Adding a language version would make `go` check the vendor
   // directory for consistency.
-  const missing = hasVendorDirectory && module.isDeclared ? '' : missingInGoMod(goMod, moved);
-  const written = module.isDeclared && missing === '' ? {} : { [file]: `${goMod.trimEnd()}\n${missing}` };
+  const missing = hasVendorDirectory && goMod ? '' : missingInGoMod(goMod, moved);
+  const written = goMod && missing === '' ? {} : { [file]: `${text.trimEnd()}\n${missing}` };
   const files = Object.entries({ ...renamed, ...written }).map(
     ([path, text]) => [pathRelativeTo(root, path), text] as const,
   );
@@ -219,7 +231,7 @@ function prepareModule(
     fetchTrial: remote.length > 0 ? [`go get ${remote.join(' ')}`] : [],
     isVendored: needsFetch || hasVendorDirectory,
     steps: [
-      ...(module.isDeclared ? [] : [describeGoMod(tree, module)]),
+      ...(goMod ? [] : [describeGoMod(tree, module)]),
       ...(Object.keys(renamed).length === 0
         ? []
         : [`rewrote imports to ${module.path}/… in ${Object.keys(renamed).join(', ')}`]),
@@ -234,7 +246,8 @@ function prepareModule(
  * Whether the dependencies were submitted in `vendor`. A module needs vendor/modules.txt. A pre-module project has no
  * such list, so all its direct and transitive dependencies must be present.
  */
-function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, dependencies: readonly string[]): boolean {
+function isVendored(tree: SourceTree, { directory, goMod }: GoModule, dependencies: readonly string[]): boolean {
+  const isDeclared = goMod !== undefined;
   const vendor = joinPath(directory, 'vendor');
   const isListed = tree.paths.includes(`${vendor}/modules.txt`);
   const exists = (path: string): boolean => tree.paths.some((each) => isInside(each, `${vendor}/${path}`));
@@ -247,8 +260,8 @@ function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, depen
 }
 
 /** Returns a command that fails if the installed Go version is older than go.mod requires. */
-function trialCommand(goMod: string): string {
-  const version = /^go\s+([\d.]+)/m.exec(goMod)?.[1] ?? DEFAULT_GO_VERSION;
+function trialCommand(goMod: GoMod | undefined): string {
+  const version = goMod?.version ?? DEFAULT_GO_VERSION;
   return `printf 'module trial\\n\\ngo ${version}\\n' > go.mod && go list -m`;
 }
 
@@ -332,25 +345,22 @@ function withImported(directory: string, packages: readonly GoPackage[]): string
 interface GoModule {
   readonly directory: string;
   readonly path: string;
-  /** Whether the submission contains the module's go.mod file. */
-  readonly isDeclared: boolean;
+  /** The module's go.mod file, or undefined if the submission does not contain one. */
+  readonly goMod?: GoMod;
 }
 
 /**
  * Returns the module that contains a directory. Uses the nearest go.mod, or else infers the module from import paths.
  */
 function moduleAt(directory: string, tree: SourceTree, packages: readonly GoPackage[]): GoModule {
-  return (
-    declaredModule(tree, directory) ??
-    importedModule(directory, packages) ?? { directory, path: 'Peerster', isDeclared: false }
-  );
+  return declaredModule(tree, directory) ?? importedModule(directory, packages) ?? { directory, path: 'Peerster' };
 }
 
 /** Returns the module declared by the nearest go.mod in `directory` or its ancestors, if there is one. */
 function declaredModule(tree: SourceTree, directory: string): GoModule | undefined {
   const file = joinPath(directory, 'go.mod');
-  const path = tree.paths.includes(file) ? /^module\s+"?([^\s"]+)/m.exec(tree.read(file))?.[1] : undefined;
-  if (path !== undefined) return { directory, path, isDeclared: true };
+  const goMod = tree.paths.includes(file) ? readGoMod(tree, file) : undefined;
+  if (goMod?.path) return { directory, path: goMod.path, goMod };
   return directory === '' ? undefined : declaredModule(tree, directoryOf(directory));
 }
 
@@ -385,7 +395,6 @@ function modulesFor(imported: string, around: string, packages: readonly GoPacka
       .map(({ path: directory }) => ({
         directory: directory.slice(0, Math.max(0, directory.length - inside.length - 1)),
         path,
-        isDeclared: false,
       }))
       .filter(({ directory }) => isInside(around, directory));
   });
@@ -556,8 +565,10 @@ const MOVED_MODULES: readonly { readonly from: string; readonly to: string; read
 ];
 
 /** Returns the renamed modules that are imported but not mentioned in go.mod. */
-function movedModules(imports: readonly string[], goMod: string): typeof MOVED_MODULES {
-  return MOVED_MODULES.filter(({ from }) => !goMod.includes(from) && imports.some((path) => isInside(path, from)));
+function movedModules(imports: readonly string[], goMod: GoMod | undefined): typeof MOVED_MODULES {
+  return MOVED_MODULES.filter(
+    ({ from }) => !goMod?.modules.includes(from) && imports.some((path) => isInside(path, from)),
+  );
 }
 
 /** Returns the argument for `go get`. For a renamed module, this is the new path and its pinned version. */
@@ -571,9 +582,9 @@ function currentName(imported: string): string {
  * a language version. Without a language version, `go` would insert its own. `go` adds the remaining requirements
  * automatically.
  */
-function missingInGoMod(text: string, moved: typeof MOVED_MODULES): string {
+function missingInGoMod(goMod: GoMod | undefined, moved: typeof MOVED_MODULES): string {
   const requirements = moved.map(
     ({ from, to, version }) => `\nrequire ${from} ${version}\n\nreplace ${from} => ${to} ${version}\n`,
   );
-  return [...(/^go\s+\d/m.test(text) ? [] : [`\ngo ${DEFAULT_GO_VERSION}\n`]), ...requirements].join('');
+  return [...(goMod?.version ? [] : [`\ngo ${DEFAULT_GO_VERSION}\n`]), ...requirements].join('');
 }

@@ -3,7 +3,8 @@
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 import {
-  chooseShallowestSource,
+  chooseClient,
+  chooseNode,
   clientFlags,
   definesClientFlags,
   definesNodeFlags,
@@ -11,6 +12,7 @@ import {
   importsNodeLibrary,
   nodeCommand,
 } from './course-programs.js';
+import { readCompilerOptions, readPythonDependencies } from './manifests.js';
 import { noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import {
   directoryOf,
@@ -43,10 +45,10 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
     tree,
     (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTestFile(path),
   );
-  const node = findScript(scripts, definesNodeFlags, 'Python file that defines -gossipAddr');
+  const node = chooseNode(findScripts(scripts, definesNodeFlags), 'Python file that defines -gossipAddr');
   if (node === undefined) return undefined;
   const client =
-    findScript(scripts, definesClientFlags, 'Python client file') ?? (importsNodeLibrary(node.text) ? node : undefined);
+    chooseClient(findScripts(scripts, definesClientFlags)) ?? (importsNodeLibrary(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
   const inside = client !== undefined && isInside(client.path, directory) ? client : undefined;
   const { python, steps, ...packages } = planPythonInstall(
@@ -85,7 +87,9 @@ export function planPythonInstall(
   });
   const source = [...new Set(files)].join(' or ');
   const lines = [
-    ...new Set(files.flatMap((file) => (file.endsWith('.txt') ? linesOf : dependenciesIn)(tree.read(file)))),
+    ...new Set(
+      files.flatMap((file) => (file.endsWith('.txt') ? linesOf(tree.read(file)) : readPythonDependencies(tree, file))),
+    ),
   ];
   const packages = lines.filter((line) => REQUIREMENT.test(line));
   const rejected = lines.filter((line) => !packages.includes(line)).join(', ');
@@ -108,10 +112,10 @@ export function planPythonInstall(
 }
 
 /**
- * Finds the entry point of a Python program. Prefers a file that defines the flags and has a main guard, then a file
+ * Finds the possible entry points of a Python program. Prefers a file that defines the flags and has a main guard, then a file
  * that imports the flag definitions, then any file that defines the flags.
  */
-function findScript(scripts: readonly Source[], hasFlags: (text: string) => boolean, what: string): Source | undefined {
+function findScripts(scripts: readonly Source[], hasFlags: (text: string) => boolean): readonly Source[] {
   const found = scripts.filter(({ text }) => hasFlags(text));
   const withMainGuard = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
   const users = scripts.filter(
@@ -121,7 +125,7 @@ function findScript(scripts: readonly Source[], hasFlags: (text: string) => bool
   // Prefer a file that no other candidate imports. In the tutorial, for example, each chapter's script imports the
   // previous one, and the last script is the entry point.
   const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path)));
-  return chooseShallowestSource(last.length > 0 ? last : candidates, what);
+  return last.length > 0 ? last : candidates;
 }
 
 /** Whether a path names a test file in any language. Tests often mention node flags but are not nodes. */
@@ -190,15 +194,6 @@ function linesOf(text: string): string[] {
   return bare.map((line) => line.trim()).filter((line) => line !== '');
 }
 
-/** Returns the `dependencies` list from the `[project]` table of a pyproject.toml file. */
-function dependenciesIn(text: string): string[] {
-  const project = /^\[project\]\s*$([^]*?)(?=^\[|(?![^]))/m.exec(text)?.[1] ?? '';
-  const list = /^dependencies\s*=\s*\[((?:"[^"]*"|'[^']*'|#.*$|[^\]"'#])*)\]/m.exec(project)?.[1] ?? '';
-  return [...list.replaceAll(/^[ \t]*#.*$/gm, '').matchAll(/"([^"]*)"|'([^']*)'/g)].map(
-    ([, double, single]) => (double ?? single) as string,
-  );
-}
-
 /** The fields of package.json that the recipe uses. */
 interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
@@ -222,13 +217,14 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
     tree,
     (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTestFile(path),
   );
-  const node = chooseShallowestSource(sources, 'file that defines -gossipAddr', ({ text }) => definesNodeFlags(text));
+  const node = chooseNode(
+    sources.filter(({ text }) => definesNodeFlags(text)),
+    'file that defines -gossipAddr',
+  );
   if (node === undefined) return undefined;
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
-  const client = chooseShallowestSource(
-    sources,
-    'client file',
-    ({ path, text }) => isInside(path, directory) && definesClientFlags(text),
+  const client = chooseClient(
+    sources.filter(({ path, text }) => isInside(path, directory) && definesClientFlags(text)),
   );
   const manifest = readManifest(tree, directory);
   const isTyped = /\.[cm]?ts$/.test(node.path);
@@ -288,11 +284,9 @@ function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest
 function compiledPath(tree: SourceTree, directory: string, path: string): string {
   const compiled = path.replace(/\.([cm]?)ts$/, '.$1js');
   if (compiled === path) return path;
-  const config = joinPath(directory, 'tsconfig.json');
-  const text = tree.paths.includes(config) ? tree.read(config).replaceAll(/^[ \t]*\/\/.*$/gm, '') : '';
-  const option = (name: string): string | undefined =>
-    new RegExp(`"${name}"\\s*:\\s*"(?:\\./)?([^"]*?)/?"`).exec(text)?.[1];
-  const [out, root = path.startsWith('src/') ? 'src' : ''] = [option('outDir'), option('rootDir')];
-  if (out === undefined) return compiled;
-  return joinPath(out, root !== '.' && isInside(compiled, root) ? pathRelativeTo(root, compiled) : compiled);
+  const options = readCompilerOptions(tree, joinPath(directory, 'tsconfig.json'));
+  const { outDir, rootDir = path.startsWith('src/') ? 'src' : '' } = options;
+  if (outDir === undefined) return compiled;
+  const [out, root] = [joinPath(...outDir.split('/')), joinPath(...rootDir.split('/'))];
+  return joinPath(out, isInside(compiled, root) ? pathRelativeTo(root, compiled) : compiled);
 }
