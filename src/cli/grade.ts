@@ -41,6 +41,7 @@ import {
   type QueuedSubmission,
   shouldRetry,
 } from '../coursework/grader/grading-queue.js';
+import { type Overlay, readOverlay } from '../coursework/grader/overlay.js';
 import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
@@ -277,7 +278,10 @@ function readGrading(
       readText(resolve(directory, path)),
     );
     checkNetworks(grading);
-    return grading;
+    const { overlayDirectory } = grading;
+    return overlayDirectory === undefined
+      ? grading
+      : { ...grading, overlay: loadOverlay(resolve(directory, overlayDirectory)) };
   } catch (error) {
     if (!(error instanceof YamlFileError)) throw error;
     io.err(`${error.message}\n`);
@@ -285,6 +289,14 @@ function readGrading(
     throw new UsageError(
       `found ${formatCount(count, 'problem')} in ${file}; see docs/reference/grading-file.md for the file format`,
     );
+  }
+}
+
+function loadOverlay(directory: string): Overlay {
+  try {
+    return readOverlay(directory);
+  } catch (error) {
+    throw new UsageError(`cannot use ${directory} as the "overlay" of the grading file: ${(error as Error).message}`);
   }
 }
 

@@ -327,14 +327,18 @@ test('the grader asks for a client command instead of deducting points if it can
   const writeSubmission = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
   const result = await gradeProgram({}, undefined, writeSubmission, GRADING);
   const unknown =
-    /^cannot determine how to build the client from client\/client\.c; .*programs: \{ student: "ann", client: \.\/client\/client \}/;
+    /^cannot determine whether or how to build the client from client\/client\.c; .*programs: \{ student: "ann", client: \.\/client\/client \}/;
   expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([
     expect.stringMatching(unknown),
     true,
     false,
   ]);
+  expect(await gradeProgram({}, undefined, undefined, GRADING)).toMatchObject({
+    failure: expect.stringMatching(/^cannot find a client .*programs: \{ student: "ann", client: /),
+    isGraderFailure: true,
+  });
   // No client is needed for conformance checks, which use Peerster's client, or for nodes that use the 2021 protocol.
-  expect((await gradeProgram({}, undefined, writeSubmission)).failure).not.toMatch(unknown);
+  expect(await gradeProgram({})).not.toHaveProperty('needsCommands');
   expect((await gradeProgram({ interface: 'http' }, undefined, writeSubmission, GRADING)).failure).not.toMatch(unknown);
 });
 

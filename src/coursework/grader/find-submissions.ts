@@ -12,6 +12,7 @@ import { isDirectory } from '../../node/storage/ensure-directory.js';
 import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
 import { definesClientFlags, definesNodeFlags } from '../../testbed/external/build/recipes/course-programs.js';
 import { isTestFile } from '../../testbed/external/build/recipes/script-recipes.js';
+import { removeDirectory } from '../../testbed/supervisor/supervisor.js';
 import { ExtractionBudget, extractArchive, isArchive, readMagicBytes, stripArchiveExtension } from './unpack.js';
 
 /** Maximum nesting depth of directories and archives to search for programs. */
@@ -31,12 +32,10 @@ interface SearchLocation {
   /** Whether this location may contain the submissions of several students. False within one student's files. */
   readonly isClass: boolean;
   readonly depth: number;
-  /**
-   * Limit on how much more data may be extracted from archives at this location. Nested archives count against the
-   * limit of the enclosing archive. If undefined, the next archive starts with a new limit. The field is cleared for
-   * each student in a class archive, so that one student cannot use up the limit for the others.
-   */
-  readonly budget?: ExtractionBudget | undefined;
+  /** Limit on the data extracted from archives. Each student has one, so that no student can use up another's limit. */
+  readonly budget: ExtractionBudget;
+  /** Whether this location is inside an archive that was charged to `budget`. */
+  readonly isExtracted: boolean;
 }
 
 interface SearchDirectories {
@@ -71,6 +70,8 @@ export async function findSubmissions(
         name: studentOf(stripArchiveExtension(basename(resolve(path)))),
         isClass: true,
         depth: 0,
+        budget: new ExtractionBudget(),
+        isExtracted: false,
       })),
     );
   }
@@ -94,12 +95,14 @@ class SubmissionFinder {
     const { path, file, name, depth, isClass } = location;
     try {
       if (isArchive(file) && !isDirectory(file)) return await this.searchArchive(location);
-      if (!statSync(file).isDirectory())
+      if (!statSync(file).isDirectory()) {
+        if (!DOCUMENT.test(path))
+          throw new Error('if this file is a program, move it into a directory of the same name');
         return [withProblem(location, `no program found, only the file ${basename(path)}`)];
+      }
       if (isProgramDirectory(file, isClass)) return [{ name, path, directory: file, problem: undefined }];
-      return depth > MAX_SEARCH_DEPTH
-        ? [withProblem(location, 'no program found: directories are nested too deeply')]
-        : await this.searchDirectory(location);
+      if (depth > MAX_SEARCH_DEPTH) throw new Error('directories are nested too deeply; move the program further up');
+      return await this.searchDirectory(location);
     } catch (error) {
       return [withGraderFailure(location, error)];
     }
@@ -130,15 +133,16 @@ class SubmissionFinder {
         'unsupported archive format; extract it next to the archive, into a directory with the same name',
       );
     const directory = join(this.directories.scratch, String(this.unpacked++));
-    const budget = location.budget ?? (await ExtractionBudget.forArchive(location.file));
+    if (!location.isExtracted) location.budget.allowFor(location.file);
     try {
-      await extractArchive(location.file, directory, budget);
+      await extractArchive(location.file, directory, location.budget);
     } catch (error) {
+      await removeDirectory(directory);
       // Errors such as a full disk or a password-protected archive are not counted against the student.
       if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
       return [withProblem(location, `cannot extract ${basename(location.path)}: ${(error as Error).message}`)];
     }
-    return this.search({ ...location, file: directory, depth: location.depth + 1, budget });
+    return this.search({ ...location, file: directory, depth: location.depth + 1, isExtracted: true });
   }
 
   private async searchDirectory(location: SearchLocation): Promise<readonly Submission[]> {
@@ -163,7 +167,10 @@ class SubmissionFinder {
       found.push(...(await this.search(getChildLocation(location, name, owner))));
     }
     if (found.every(({ directory, isGraderFailure = false }) => directory === undefined && !isGraderFailure)) {
-      if (hasProgramFiles(file, names)) return [{ name: location.name, path, directory: file, problem: undefined }];
+      // A file of an unknown type may be a program in an unknown language.
+      const hasUnknownFiles = names.some((name) => !containers.includes(name) && !DOCUMENT.test(name));
+      if (hasUnknownFiles || hasProgramFiles(file, names))
+        return [{ name: location.name, path, directory: file, problem: undefined }];
       if (found.length !== 1) return [withProblem(location, describeContent(names))];
     }
     const chosen = await this.choose(found, true);
@@ -183,7 +190,8 @@ class SubmissionFinder {
         const found = await this.search({
           ...getChildLocation(location, name, studentOf(stripArchiveExtension(name))),
           isClass: false,
-          budget: undefined,
+          budget: new ExtractionBudget(),
+          isExtracted: false,
         });
         for (const each of found) idsInCanvas.set(each, CANVAS.exec(name)?.groups?.['participant']);
       } else this.skipped.push({ path: join(location.path, name), reason: 'not a directory or an archive' });
@@ -342,6 +350,9 @@ const CLIENT_NAME = /^[a-z_-]*cli(ent)?(?![a-z])/i;
 const BUILD_FILES = /^((gnu)?makefile|dockerfile|package\.json|pyproject\.toml|requirements\.txt)$/i;
 
 const SOURCE = /\.(go|py|rs|java|kt|scala|js|mjs|cjs|ts|c|cc|cpp|cxx|h|hpp|cs|hs|ml|ex|exs|erl|rb|swift|zig)$/i;
+
+/** Matches files that are certainly not programs. */
+const DOCUMENT = /(\.(pdf|txt|md|docx?|odt|rtf|html?|png|jpe?g)|readme|license)$/i;
 
 /** Conventional names of the source directories in a program. */
 const SOURCE_DIRECTORIES = ['client', 'src', 'cmd'];

@@ -29,6 +29,7 @@ import {
   getCommandOverrides,
   getRequirementStatement,
 } from './grading-file.js';
+import { withOverlay } from './overlay.js';
 
 /** Computes the grade of each submission, sorted by name. */
 export function gradeClass(grading: GradingConfig, results: readonly SubmissionResult[]): ClassGrades {
@@ -61,6 +62,7 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
     ...scoreRequirements(requirements),
   ];
   const problems = getProgramFailures(grading, result);
+  const withFiles = (each: GradeFailure) => ({ ...each, command: withOverlay(each.command, result.overlayRoot) });
   const unscored = (explanation: string) => ({
     result,
     parts: parts.map((part) => ({ ...part, earned: 0, explanation })),
@@ -74,16 +76,19 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
       reviewNotes: [result.failure ?? ''],
     };
   if (result.failure !== undefined)
-    return { ...unscored('the submission failed to build or start'), total: 0, failures: problems, reviewNotes: [] };
+    return {
+      ...unscored('the submission failed to build or start'),
+      total: 0,
+      failures: problems.map(withFiles),
+      reviewNotes: [],
+    };
   return {
     result,
     parts,
     total: computeTotal(parts, grading),
-    failures: [
-      ...problems,
-      ...getRequirementFailures(grading, requirements),
-      ...getNetworkFailures(grading, result),
-    ].toSorted((one, other) => Number(one.cost === 0) - Number(other.cost === 0)),
+    failures: [...problems, ...getRequirementFailures(grading, requirements), ...getNetworkFailures(grading, result)]
+      .map(withFiles)
+      .toSorted((one, other) => Number(one.cost === 0) - Number(other.cost === 0)),
     requirements,
     reviewNotes: getReviewNotes(grading, result, requirements),
   };
@@ -424,6 +429,8 @@ export interface SubmissionResult {
   readonly isPermanent?: boolean;
   /** Whether the instructor must provide build, node or client commands before the submission can be graded. */
   readonly needsCommands?: boolean;
+  /** Directory within the submission that received the instructor's overlay. Undefined if there was no overlay. */
+  readonly overlayRoot?: string;
   readonly networks: readonly NetworkResult[];
   /** Report of the conformance checks, or undefined if they were not run. */
   readonly conformance: ConformanceReport | undefined;

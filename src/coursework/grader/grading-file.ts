@@ -20,6 +20,7 @@ import {
   UNCHECKED_REQUIREMENTS,
 } from '../conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../conformance/requirement.js';
+import type { Overlay } from './overlay.js';
 
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
 export interface GradingConfig {
@@ -45,6 +46,10 @@ export interface GradingConfig {
   readonly maxPoints: number;
   /** Commands that the instructor specified for all submissions. */
   readonly commands?: CommandOverrides;
+  /** Directory of files to copy over every submission, relative to the grading file. */
+  readonly overlayDirectory?: string | undefined;
+  /** The contents of `overlayDirectory`, which the caller reads after parsing. */
+  readonly overlay?: Overlay;
   /** Commands for individual students. A student's entry replaces `commands` entirely. */
   readonly programs: readonly (CommandOverrides & { readonly student: string })[];
 }
@@ -381,6 +386,11 @@ const fields = record('a grading file', {
     shape: requirementSelectors,
     description: 'Requirements, sections or guide chapters that count as passed for every submission.',
   },
+  overlay: {
+    shape: text,
+    description:
+      'Directory, relative to this file, whose files are copied over the project root of every submission before it is built. Students can download these files from their page.',
+  },
   programs: {
     shape: listOf(program),
     description:
@@ -439,6 +449,7 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
     requirements,
     waived: new Set(parsed.waive?.flatMap(selectRequirements)),
     programs: parsed.programs ?? [],
+    overlayDirectory: parsed.overlay,
     rounding: parsed.rounding ?? 0.5,
   };
   return { ...graded, maxPoints: parsed.maxPoints ?? sumPoints(graded) };

@@ -33,6 +33,7 @@ import {
   type GradingScenario,
   getCommandOverrides,
 } from './grading-file.js';
+import { copyWithOverlay } from './overlay.js';
 
 /** Maximum number of times that an inconclusive submission is regraded before its result becomes final. */
 const MAX_RETRIES = 3;
@@ -319,14 +320,18 @@ export async function gradeSubmission(
 ): Promise<SubmissionResult> {
   const startedAt = performance.now();
   const { name, directory, problem = '', isGraderFailure = false } = submission;
-  const { hasTimedOut, failure, ...observed } = directory
-    ? await buildAndRun(submission, before, options)
+  const { overlay } = options.grading;
+  const copy = directory && overlay ? await copyWithOverlay(directory, overlay, options.scratch) : undefined;
+  const source = copy?.directory ?? directory;
+  const { hasTimedOut, failure, ...observed } = source
+    ? await buildAndRun({ ...submission, directory: source }, before, options).finally(copy?.remove)
     : { ...failedWith(problem), isGraderFailure };
   return {
     submission: name,
     fingerprint,
     ...observed,
-    failure: directory === undefined ? failure : failure?.replaceAll(directory, 'the submission'),
+    failure: source === undefined ? failure : failure?.replaceAll(source, 'the submission'),
+    ...(copy && { overlayRoot: copy.root }),
     ...(hasTimedOut && { isTimedOut: hasTimedOut }),
     seconds: (performance.now() - startedAt) / 1_000,
   };
@@ -349,18 +354,24 @@ function formatMissingCommandsHint(
 }
 
 /**
- * Throws PROGRAM_FAILED if the submission contains source code for a client. Call this function if no way to build a
- * client was detected.
+ * Throws PROGRAM_FAILED if the client is needed but was not identified. Without any client source, the conformance
+ * checks use Peerster's own client. Nodes for the 2021 protocol need no client.
  */
-function rejectUnbuildableClient({ directory }: ExternalProgram): void {
+function checkClient(program: ExternalProgram, { networks }: GradingConfig, directory: string): void {
+  if (program.client !== undefined || courseOfProgram(program).programs?.clientFlags === undefined) return;
   const source = findClient(directory);
-  if (source === undefined) return;
-  const commands = `client: ./${join(dirname(source), 'client')}`;
-  throw new PeersterError('PROGRAM_FAILED', source, {
-    unclear: `cannot determine how to build the client from ${source}`,
-    commands,
-  });
+  if (source === undefined && networks.length === 0) return;
+  const unclear =
+    source === undefined
+      ? 'cannot find a client that defines -UIPort and -msg'
+      : `cannot determine whether or how to build the client from ${source}`;
+  const commands = `client: ./${join(dirname(source ?? 'client/main'), 'client')}`;
+  throw new PeersterError('PROGRAM_FAILED', unclear, { unclear, commands });
 }
+
+/** Matches the errors of flag parsers for a flag that every node or client has, which mean that detection was wrong. */
+const REJECTED_FLAG =
+  /(?:not defined|unrecognized \w+|unknown \w+|unexpected argument|no such option)\W+-(?:gossipAddr|UIPort|msg)\b/i;
 
 async function buildAndRun(
   submission: Submission,
@@ -373,12 +384,19 @@ async function buildAndRun(
   let [program, steps]: readonly [ExternalProgram, readonly string[]] = [given, []];
   try {
     ({ program, steps } = prepare(given));
-    if (grading.networks.length > 0 && isMissingClient(program)) rejectUnbuildableClient(given);
     if (grading.conformance !== undefined && !courseOfProgram(program).usesPeersterProtocol)
       throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
+    // Check after the build, because a node that does not compile fails regardless of its client.
+    checkClient(program, grading, submission.directory ?? '');
     const observed = await runWorkerProcess(createJob(grading, first?.program ?? program, before), options);
+    const failures = observed.networks.flatMap(({ runs }) => runs.flatMap(({ result }) => result.failures));
+    const [rejection] = REJECTED_FLAG.exec([observed.failure, ...failures].join('\n')) ?? [];
+    if (rejection !== undefined && given.node === '')
+      throw new PeersterError('PROGRAM_FAILED', rejection, {
+        unclear: `a detected program rejected its flags (${rejection})`,
+      });
     if (observed.failure !== undefined)
       throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.hasTimedOut ? { timedOut: 'yes' } : {});
     return { steps, ...mergeObservations(before, observed) };
@@ -395,10 +413,13 @@ async function buildAndRun(
     const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
     const details: PeersterError['metadata'] = fault === undefined && isProgramError ? error.metadata : {};
     const { step, timedOut, missing = formatMissingCommandsHint(submission, grading, details) } = details;
-    const explanation = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
+    const explanation =
+      step === 'build'
+        ? `the ${hasCommands ? 'configured' : 'detected'} commands do not work for this submission: `
+        : '';
     // Allow one retry after a timeout, because a busy machine builds slowly.
     const isPermanent = before !== undefined || timedOut === undefined;
-    if (missing !== undefined && (hasCommands || explanation === ''))
+    if (missing !== undefined)
       return {
         ...failedWith(`${explanation}${missing}`),
         steps,
@@ -416,7 +437,7 @@ async function buildAndRun(
 
 /**
  * Detects any commands that the instructor did not specify, and returns the program with descriptions of its build
- * steps. If the instructor's node or client command refers to a file that is missing, the build will fail.
+ * steps. If the node or client command refers to a file that is missing, the build will fail.
  */
 export function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   let { program, steps }: ReturnType<typeof applyRecipe> = { program: given, steps: [] };
@@ -426,7 +447,7 @@ export function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> 
   } catch (error) {
     if (given.node === '') throw error;
   }
-  const provide = [given.node, given.client ?? '']
+  const provide = [given.node || program.node, program.client ?? '']
     .filter((command) => command !== '')
     .map((command) => createEnsureProgramCommand(command, given));
   return { steps, program: { ...program, node: given.node || program.node, build: [...program.build, ...provide] } };
@@ -455,14 +476,6 @@ function withDependencies(given: ExternalProgram): ExternalProgram {
 }
 
 /**
- * Returns whether the program needs a client to publish messages but has none. Nodes for the 2021 protocol need no
- * client.
- */
-export function isMissingClient(program: ExternalProgram): boolean {
-  return program.client === undefined && courseOfProgram(program).programs?.clientFlags !== undefined;
-}
-
-/**
  * Returns a shell command that ensures that the executable and scripts named in `command` exist after the build.
  *
  * If the submission included a prebuilt executable, the recipe's freshly built version (with a `_` suffix) replaces it.
@@ -485,7 +498,7 @@ function createEnsureProgramCommand(command: string, { isSandboxed }: ExternalPr
   const missing = [name, ...scripts].join(' with ');
   const besides = isSandboxed ? ' (the sandbox contains only the submission and system directories such as /usr)' : '';
   const hint = quoteShellWord(
-    `cannot find ${missing} after the build${besides}; specify a different "node", "client" or "build" command`,
+    `cannot find ${missing} after the build${besides}; specify a different "node", "client" or "build" command under "programs" in the grading file`,
   );
   const build = `make; ${exists} || make ${path} || go build -o ${path} ${formatShellWord(`./${dirname(name)}`)}`;
   return `${replace}; ${prepare}; ${exists} || timeout 60 sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${exists} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;

@@ -13,7 +13,6 @@ import type { NetworkResult, NetworkRun } from './grade-class.js';
 import {
   EMPTY_OBSERVATIONS,
   type GradingJob,
-  isMissingClient,
   readWorkerFile,
   type WorkerObservations,
   writeWorkerFile,
@@ -40,9 +39,7 @@ async function runSubmission(
   const add = (more: Partial<WorkerObservations>): void => onObserved((observed = { ...observed, ...more }));
   add({});
   for (const network of job.networks) {
-    const outcome = isMissingClient(job.program)
-      ? createMissingClientOutcome(network)
-      : await runGradingScenario(network, signal);
+    const outcome = await runGradingScenario(network, signal);
     const { reason, hasTimedOut = false } = outcome;
     const networks = [...observed.networks, outcome.result];
     if (reason !== undefined && networks.every(({ runs }) => runs.length === 0))
@@ -50,16 +47,6 @@ async function runSubmission(
     add({ networks, hasTimedOut: observed.hasTimedOut || hasTimedOut });
   }
   if (job.conform !== undefined) add({ conformance: await checkConformance(job, signal) });
-}
-
-/**
- * Returns the result of a network that cannot run because the submission has no client. The conformance checks still
- * run.
- */
-function createMissingClientOutcome({ name }: GradingJob['networks'][number]): NetworkOutcome {
-  const reason =
-    'no client found: the submission has no separate program that accepts -UIPort and -msg; specify the client command with --client or under "programs" in a grading file';
-  return { result: { name, reasons: [reason], runs: [] } };
 }
 
 interface NetworkOutcome {

@@ -2,6 +2,7 @@
 // the problems to fix. Each page is a self-contained file.
 
 import { formatCount } from '../../core/format.js';
+import { joinPath } from '../../testbed/external/build/recipes/source-tree.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/bars.js';
 import { escapeMarkup } from '../../testbed/report/format.js';
@@ -20,6 +21,7 @@ import {
   summarizeFailedRequirements,
 } from './grade-class.js';
 import type { GradingConfig } from './grading-file.js';
+import { OVERLAY_ARCHIVE } from './overlay.js';
 
 /**
  * Renders the class overview as a self-contained HTML page.
@@ -33,10 +35,10 @@ export function renderClassPage(graded: ClassGrades, pageOf: (submission: string
 }
 
 function classLead({ grading, grades }: ClassGrades): string {
-  const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median ?? 0;
+  const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median;
   const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
   const needingReview = grades.filter(({ reviewNotes }) => reviewNotes.length > 0).length;
-  const overview = `${formatCount(grades.length, 'submission')}. The median score is ${median} of ${grading.maxPoints} points.`;
+  const overview = `${formatCount(grades.length, 'submission')}.${median === undefined ? '' : ` The median score is ${median} of ${grading.maxPoints} points.`}`;
   const warnings = [
     ...(unbuilt === 0
       ? []
@@ -79,7 +81,9 @@ function buildRow(grade: Grade, page: string): SortableRow {
       { text: submission, markup: `<a href="${escapeMarkup(page)}">${escapeMarkup(submission)}</a>` },
       { text: String(total ?? ''), value: total ?? -1, markup: `<b>${total ?? ''}</b>` },
       { text: reason, markup: `${escapeMarkup(reason)}${more}${note}` },
-      ...parts.map(({ earned }) => ({ text: formatPoints(earned), value: earned })),
+      ...parts.map(({ earned }) =>
+        total === undefined ? { text: '', value: -1 } : { text: formatPoints(earned), value: earned },
+      ),
       { text: formatDuration(seconds), value: seconds },
     ],
     keywords: failed.join(' '),
@@ -119,6 +123,7 @@ export function renderStudentPage(grading: GradingConfig, grade: Grade): string 
     failuresSection(grade),
     pointsSection(grade),
     untestedSection(grade),
+    overlaySection(grading, grade),
     stepsSection(grade),
     networksSection(grading),
   ];
@@ -140,7 +145,7 @@ function studentLead({ maxPoints }: GradingConfig, { result, total, failures, re
     total === undefined
       ? `Not graded yet <span class="quiet">(${maxPoints} points possible)</span>`
       : `${total} <span class="quiet">of ${maxPoints} points</span>`;
-  return `<p class="total">${score}</p><p>${summary}${help}</p>${open}`;
+  return `<p class="total">${score}</p><p>${total === undefined ? '' : summary}${help}</p>${open}`;
 }
 
 function failuresSection({ failures }: Grade): Section | undefined {
@@ -168,7 +173,8 @@ function failureMarkup({ title, details, expected, evidence, cost, command }: Gr
   return `<h3>${escapeMarkup(title)}${deduction}</h3>${evidenceMarkup}<pre class="command">${escapeMarkup(command)}</pre>`;
 }
 
-function pointsSection({ parts }: Grade): Section {
+function pointsSection({ parts, total }: Grade): Section | undefined {
+  if (total === undefined) return undefined;
   const rows = parts.map(({ name, earned, points, explanation }) => [
     name,
     `${formatPoints(earned)} of ${formatPoints(points)}`,
@@ -185,6 +191,17 @@ function untestedSection({ requirements }: Grade): Section | undefined {
     heading: 'Not tested',
     caption: 'These requirements could not be observed and cost no points.',
     content: `<div class="words">${htmlTable(['requirements', 'reason'], rows)}</div>`,
+  };
+}
+
+function overlaySection({ overlay }: GradingConfig, { result: { overlayRoot } }: Grade): Section | undefined {
+  if (overlay === undefined || overlayRoot === undefined) return undefined;
+  const link = `<a download="${OVERLAY_ARCHIVE}" href="data:application/gzip;base64,${overlay.archive}">${OVERLAY_ARCHIVE}</a>`;
+  const list = overlay.files.map(({ path }) => `<li>${escapeMarkup(joinPath(overlayRoot, path))}</li>`).join('');
+  return {
+    heading: "Your instructor's files",
+    caption: 'These files were added to your submission before it was built, replacing your own versions.',
+    content: `<ul>${list}</ul><p>To reproduce a problem, save ${link} in your submission directory. The commands extract it into a temporary copy of your files.</p>`,
   };
 }
 

@@ -71,7 +71,12 @@ export async function hashGradingInputs(
   const { grading, ...others } = conditions;
   const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
   const conform = grading.conformance && { year: grading.year, only: grading.conformance.only };
-  const testPlan = { networks, conform, commands: getCommandOverrides(grading, student) };
+  const testPlan = {
+    networks,
+    conform,
+    commands: getCommandOverrides(grading, student),
+    overlay: grading.overlay?.archive,
+  };
   const content = directory === undefined ? problem : await hashDirectory(directory);
   const all = JSON.stringify([content, testPlan, others]);
   return createHash('sha256').update(all).digest('hex');

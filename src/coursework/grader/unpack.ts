@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { closeSync, createWriteStream, existsSync, openSync, readSync, statSync } from 'node:fs';
-import { cp, stat } from 'node:fs/promises';
+import { cp } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -11,6 +11,7 @@ import { extract, type ReadEntry } from 'tar';
 import { type Entry, getFileNameLowLevel, openPromise } from 'yauzl';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { sizeOnDisk } from '../../testbed/external/build/build-program.js';
 
 const ARCHIVE = /\.(zip|tar|tgz|rar|7z|tar\.\w+|tbz2?|txz|gz|bz2|xz)$/i;
 
@@ -19,6 +20,8 @@ const BASE_BUDGET_BYTES = 512 * 2 ** 20;
 /** Maximum ratio of extracted size to archive size for a large archive, such as the export of a whole class. */
 const MAX_EXPANSION_RATIO = 20;
 const MAX_FILES = 200_000;
+/** PATH_MAX on Linux. */
+const MAX_PATH_CHARS = 4_096;
 const LIMIT_EXCEEDED_MESSAGE = 'the extracted contents exceed the limit on size or number of files';
 
 export function isArchive(name: string): boolean {
@@ -50,7 +53,10 @@ export async function extractArchive(archive: string, directory: string, budget:
   for (const [path, target] of [...links, ...links, ...links]) {
     const isInside = `${target}/`.startsWith(`${directory}/`) && !path.startsWith(`${target}/`);
     if (isInside && existsSync(target) && !existsSync(path))
-      await cp(target, path, { recursive: true, filter: (file) => budget.tryConsume(statSync(file).size) });
+      await cp(target, path, {
+        recursive: true,
+        filter: (from, to) => budget.tryConsume(directory, to, statSync(from).size),
+      });
   }
 }
 
@@ -63,21 +69,38 @@ export function readMagicBytes(path: string): string {
   return start.toString('latin1');
 }
 
-/** Tracks how many more bytes and files may be extracted from an archive and its nested archives. */
+/** Limits the disk space and the number of files that one student's archives take, including nested archives. */
 export class ExtractionBudget {
-  private files = MAX_FILES;
+  private files = 0;
+  private bytes = 0;
+  private archiveBytes = 0;
+  /** Absolute paths of the directories that have been charged. */
+  private readonly directories = new Set<string>();
 
-  private constructor(private bytes: number) {}
-
-  static async forArchive(archive: string): Promise<ExtractionBudget> {
-    return new ExtractionBudget(Math.max(BASE_BUDGET_BYTES, MAX_EXPANSION_RATIO * (await stat(archive)).size));
+  /** Raises the limit in proportion to an archive's size. Do not call this method for nested archives. */
+  allowFor(archive: string): void {
+    this.archiveBytes += statSync(archive).size;
   }
 
-  /** Charges one file of `size` bytes to the budget. Returns false if the file does not fit. */
-  tryConsume(size: number): boolean {
-    this.files--;
-    if (this.files < 0 || size > this.bytes) return false;
-    this.bytes -= size;
+  /**
+   * Charges a file of `size` bytes, and the directories between it and `root` that have not been charged yet. Returns
+   * false if they do not fit.
+   */
+  tryConsume(root: string, path: string, size: number): boolean {
+    if (path.length > MAX_PATH_CHARS) return false;
+    const implied: string[] = [];
+    for (
+      let parent = dirname(path);
+      parent.length > root.length && !this.directories.has(parent);
+      parent = dirname(parent)
+    )
+      implied.push(parent);
+    const bytes = this.bytes + sizeOnDisk(size) + implied.length * sizeOnDisk(0);
+    this.files += 1 + implied.length;
+    if (this.files > MAX_FILES || bytes > Math.max(BASE_BUDGET_BYTES, MAX_EXPANSION_RATIO * this.archiveBytes))
+      return false;
+    this.bytes = bytes;
+    for (const parent of implied) this.directories.add(parent);
     return true;
   }
 }
@@ -93,14 +116,14 @@ async function extractZip(archive: string, directory: string, budget: Extraction
     const name = decodeEntryName(entry);
     const path = resolveEntryPath(directory, name);
     const mode = entry.externalFileAttributes >>> 16;
-    // A link's contents are its target path, which cannot exceed PATH_MAX (4,096 bytes).
-    const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096;
+    // A link's contents are its target path, which cannot exceed PATH_MAX.
+    const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < MAX_PATH_CHARS;
     if (entry.isEncrypted())
       throw new PeersterError(
         'UNSUPPORTED',
         'the archive is password-protected; extract it next to the archive, into a directory with the same name',
       );
-    if (!budget.tryConsume(entry.uncompressedSize)) throw new Error(LIMIT_EXCEEDED_MESSAGE);
+    if (!budget.tryConsume(directory, path, entry.uncompressedSize)) throw new Error(LIMIT_EXCEEDED_MESSAGE);
     if (name.endsWith('/')) ensureDirectory(path);
     else if (isLink) links.set(path, resolve(dirname(path), await text(await zip.openReadStreamPromise(entry))));
     else {
@@ -143,7 +166,7 @@ async function extractTar(archive: string, directory: string, budget: Extraction
     if (entry.mode !== undefined) entry.mode |= 0o600;
     if (entry.type === 'SymbolicLink') links.set(path, resolve(dirname(path), entry.linkpath ?? ''));
     if (entry.type === 'Link') links.set(path, resolveEntryPath(directory, entry.linkpath ?? ''));
-    if (!budget.tryConsume(entry.size)) problems.push(new Error(LIMIT_EXCEEDED_MESSAGE));
+    if (!budget.tryConsume(directory, path, entry.size)) problems.push(new Error(LIMIT_EXCEEDED_MESSAGE));
     return problems.length === 0 && !entry.type.endsWith('Link');
   };
   const onwarn = (code: string, message: unknown, cause: unknown): void => {

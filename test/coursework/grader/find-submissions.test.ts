@@ -13,7 +13,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { create } from 'tar';
 import { expect, test } from 'vitest';
 import { findSubmissions, getMoodleParticipantId } from '../../../src/coursework/grader/find-submissions.js';
@@ -404,19 +403,53 @@ test('extraction rejects an archive whose declared size exceeds the limit', asyn
   expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^cannot extract bomb\.zip: /) });
 });
 
-test('ExtractionBudget rejects more than 200,000 files', async () => {
-  const budget = await ExtractionBudget.forArchive(fileURLToPath(import.meta.url));
-  for (let file = 0; file < 200_000; file++) budget.tryConsume(0);
-  expect(budget.tryConsume(0)).toBe(false);
+test('ExtractionBudget counts empty files and implied directories toward the size limit', () => {
+  const count = (pathOf: (index: number) => string): number => {
+    const budget = new ExtractionBudget();
+    let files = 0;
+    while (budget.tryConsume('/root', `/root/${pathOf(files)}`, 0)) files++;
+    return files;
+  };
+  const blocks = 2 ** 29 / 4_096;
+  expect(count((index) => `shared/${index}`)).toBe(blocks - 1);
+  expect(count((index) => `${index}/${'a/'.repeat(98)}file`)).toBe(Math.floor(blocks / 100));
+});
+
+test.each(['zip', 'tar'])(
+  'extractArchive rejects a %s file whose implied directories exceed the limit',
+  async (format) => {
+    const name = `${'a/'.repeat(20)}file`;
+    const directory = createFiles(name);
+    const archive = join(directory, 'archive');
+    if (format === 'zip') writeZip(archive, [{ name }]);
+    else await create({ file: archive, cwd: directory }, [name]);
+    const budget = new ExtractionBudget();
+    budget.tryConsume('/', '/used', 2 ** 29 - 20 * 4_096);
+    await expect(extractArchive(archive, join(directory, 'out'), budget)).rejects.toThrow('exceed the limit');
+    expect(readdirSync(join(directory, 'out'))).toEqual([]);
+  },
+);
+
+test("findSubmissions charges all of a student's archives to one limit", async () => {
+  const directory = createFiles('ann/main.go', 'eve/');
+  writeZip(join(directory, 'eve/a.zip'), [{ name: 'main.go', content: NODE }]);
+  writeZip(join(directory, 'eve/b.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 }]);
+  const { skipped } = await findSubmissions([directory], { scratch: createFiles() });
+  expect(skipped).toMatchObject([{ reason: expect.stringContaining('exceed the limit') }]);
+});
+
+test('findSubmissions treats files of an unknown type as a program', async () => {
+  expect(await findFiles(createFiles('ann/main.go', 'bob/node.nim'))).toEqual({ ann: ['main.go'], bob: ['node.nim'] });
 });
 
 test('extractArchive follows links to other links and skips only the link that would exceed the extraction limit', async () => {
   const directory = createFiles();
   const link = (name: string, content: string) => ({ name, content, mode: SYMBOLIC_LINK });
   const links = [link('a', 'b'), link('b', 'c'), link('c', 'main.go'), link('large', 'data')];
-  writeZip(join(directory, 'ann.zip'), [...links, { name: 'main.go' }, { name: 'data', content: 'x'.repeat(1_000) }]);
-  const budget = await ExtractionBudget.forArchive(join(directory, 'ann.zip'));
-  budget.tryConsume(2 ** 29 - 1_500);
+  writeZip(join(directory, 'ann.zip'), [...links, { name: 'main.go' }, { name: 'data', content: 'x'.repeat(20_000) }]);
+  const budget = new ExtractionBudget();
+  // The entries take ten blocks, and the copies of main.go take three.
+  budget.tryConsume('/', '/used', 2 ** 29 - 13 * 4_096);
   await extractArchive(join(directory, 'ann.zip'), join(directory, 'ann'), budget);
   expect(readdirSync(join(directory, 'ann')).toSorted()).toEqual(['a', 'b', 'c', 'data', 'main.go']);
 });

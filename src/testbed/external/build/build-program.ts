@@ -109,6 +109,17 @@ function readText(path: string): string {
 /** Maximum size of a program directory, in bytes. Every node receives its own copy. */
 const MAX_COPY_BYTES = 512 * 2 ** 20;
 
+/** Block size of common file systems, in bytes. */
+const BLOCK_BYTES = 4_096;
+
+/**
+ * Estimates the disk space for a file of `size` bytes. Empty files and directories count as one block, so that a limit
+ * on space also limits the number of inodes.
+ */
+export function sizeOnDisk(size: number): number {
+  return Math.max(1, Math.ceil(size / BLOCK_BYTES)) * BLOCK_BYTES;
+}
+
 /**
  * Copies a directory recursively, excluding `.git`.
  *
@@ -142,7 +153,7 @@ async function copyAll(from: string, to: string): Promise<void> {
       if (entry === undefined) return false; // The file is inaccessible if its name is not valid UTF-8.
       // Pipes, sockets and devices cannot be copied.
       if (!entry.isFile() && !entry.isDirectory() && !entry.isSymbolicLink()) return false;
-      if (entry.isFile()) bytes += entry.size;
+      bytes += sizeOnDisk(entry.isFile() ? entry.size : 0);
       if (bytes > MAX_COPY_BYTES)
         throw invalidRequest(
           `${from} is too large to copy for each node (more than ${MAX_COPY_BYTES} bytes); run the program in place instead (--in-place or "inPlace: true")`,
@@ -237,13 +248,16 @@ function findMissingDependency(output: string, directory: string): string | unde
  * Writes files into a directory, replacing existing files. Symbolic links anywhere along a path are removed first,
  * because they could point outside the directory.
  */
-export async function writeFiles(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
+export async function writeFiles(
+  directory: string,
+  files: Readonly<Record<string, string | Uint8Array>>,
+): Promise<void> {
   for (const [path, text] of Object.entries(files)) {
     const names = path.split('/');
     for (const at of names.keys()) {
       const part = join(directory, ...names.slice(0, at + 1));
       const entry = await lstat(part).catch(() => undefined);
-      if (entry !== undefined && !entry.isDirectory()) await rm(part);
+      if (entry !== undefined && (!entry.isDirectory() || at === names.length - 1)) await rm(part, { recursive: true });
     }
     const file = join(directory, path);
     ensureDirectory(dirname(file));

@@ -712,7 +712,7 @@ describe('findRecipe for Rust', () => {
 
   test.each([
     ['[dependencies] # ours\n# the codec\nprost = "0.13"', 1],
-    ["[target.'cfg(unix)'.dependencies]\nlibc = '0.2'", 1],
+    ["[target.'cfg(unix)'.dependencies]\n libc = '0.2'", 1],
     ['[dependencies]\n# prost = "0.13"\n[[bin]] # the node\nname = "peerster"', 0],
   ])('findRecipe reads Cargo.toml as TOML: %j', (rest, fetches) => {
     const { fetch, node } = recipeFor({ ...FILES, 'Cargo.toml': `[package]\nname = 'peerster'\n${rest}\n` });

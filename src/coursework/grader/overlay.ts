@@ -1,0 +1,81 @@
+// Copies the instructor's files over a submission before it is built, for example to restore the parts of a skeleton
+// that students must not change. Only a copy of the submission is modified.
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { chmod, mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { create } from 'tar';
+import { copyDirectory, readSourceTree, writeFiles } from '../../testbed/external/build/build-program.js';
+import { findProjectRoot } from '../../testbed/external/build/recipes/find-recipe.js';
+import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
+import { removeDirectory } from '../../testbed/supervisor/supervisor.js';
+
+/** Name under which students download the overlay from their page. */
+export const OVERLAY_ARCHIVE = 'overlay.tar.gz';
+
+/** Maximum total size of an overlay, in bytes. Every student's page embeds the overlay. */
+const MAX_OVERLAY_BYTES = 8 * 2 ** 20;
+
+/** A snapshot of the instructor's files. Paths are relative to the root of a student's project. */
+export interface Overlay {
+  readonly files: readonly { readonly path: string; readonly content: Uint8Array; readonly mode: number }[];
+  /** The files as a Base64-encoded tar.gz archive. Only paths, modes and contents affect the archive. */
+  readonly archive: string;
+}
+
+/** Reads the files in a directory, except `.git`. Throws if the directory is unreadable, empty or too large. */
+export function readOverlay(directory: string): Overlay {
+  const entries = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((path) => !path.split('/').includes('.git'))
+    .toSorted()
+    .map((path) => ({ path, stats: statSync(join(directory, path)) }))
+    .filter(({ stats }) => stats.isFile());
+  if (entries.length === 0) throw new Error('the directory contains no files');
+  if (entries.reduce((sum, { stats }) => sum + stats.size, 0) > MAX_OVERLAY_BYTES)
+    throw new Error(
+      `the files take more than ${MAX_OVERLAY_BYTES / 2 ** 20} MiB; keep only those that must be replaced`,
+    );
+  const options = { cwd: directory, sync: true, gzip: true, follow: true, portable: true, noMtime: true } as const;
+  const archive = create(
+    options,
+    entries.map(({ path }) => `./${path}`),
+  ).read() as Buffer;
+  return {
+    files: entries.map(({ path, stats }) => ({
+      path,
+      content: readFileSync(join(directory, path)),
+      mode: stats.mode & 0o777,
+    })),
+    archive: archive.toString('base64'),
+  };
+}
+
+/**
+ * Copies a submission into `scratch` and writes the overlay into the copy, without following the submission's symbolic
+ * links. Returns the copy's directory, the project root within it, and a function that deletes the copy.
+ */
+export async function copyWithOverlay(submission: string, { files }: Overlay, scratch: string) {
+  const directory = await mkdtemp(join(scratch, 'overlay-'));
+  const remove = () => removeDirectory(directory);
+  try {
+    await copyDirectory(submission, directory);
+    const root = findProjectRoot(readSourceTree(directory));
+    for (const { path, content, mode } of files) {
+      await writeFiles(directory, { [join(root, path)]: content });
+      await chmod(join(directory, root, path), mode | 0o600);
+    }
+    return { directory, root, remove };
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+}
+
+/**
+ * Wraps a shell command so that it runs in a temporary copy of the current directory with the overlay extracted into
+ * `root`. Returns the command unchanged if `root` is undefined.
+ */
+export function withOverlay(command: string, root: string | undefined): string {
+  if (root === undefined) return command;
+  const extract = `tar -xzf ${OVERLAY_ARCHIVE} -C ${formatShellWord(`./${root}`)}`;
+  return `(copy=$(mktemp -d) && cp -R . "$copy" && cd "$copy" && ${extract} && ${command})`;
+}
