@@ -25,6 +25,24 @@ timeline: [{ at: 500 ms, partition: [[n1], "*"], for: 1 s }]
 assert: [inOrder, noneLost]
 `;
 
+/** A node that ignores the topology and sends each broadcast value directly to every node, including itself. */
+const DIRECT_NODE = `
+import json, sys
+values = []
+def send(dest, **body):
+    print(json.dumps({"src": request["dest"], "dest": dest, "body": body}), flush=True)
+for line in sys.stdin:
+    request = json.loads(line)
+    body = request["body"]
+    if body["type"] == "store":
+        values.append(body["message"])
+        continue
+    if body["type"] == "broadcast":
+        for node in range(4):
+            send(f"n{node}", type="store", message=body["message"])
+    send(request["src"], type=body["type"] + "_ok", in_reply_to=body["msg_id"], messages=values)
+`;
+
 /** Runs a network file in a child process and returns the exit status and output. */
 async function runNetwork(name: string, text: string, ...flags: readonly string[]) {
   const run = new TestProcess(process.execPath, [PROGRAM, 'network', 'run', write(`${name}.yaml`, text), ...flags]);
@@ -43,6 +61,26 @@ describe.concurrent('Maelstrom nodes', requires('python'), () => {
       / {2}msgs-per-op {7}\d+\.\d\d .*\n {2}stable-latencies {2}0: [\d,]+ ms, 0.5: [\d,]+ ms, .*, 1: [\d,]+ ms\n/,
     );
     expect(status).toBe(0);
+  });
+
+  test('Maelstrom nodes reach nodes outside the default grid, unless a partition separates them', async () => {
+    const node = write('direct.py', DIRECT_NODE);
+    const { stdout } = await runNetwork(
+      'direct',
+      `nodes: 4
+programs: { interface: maelstrom, node: python3 ${node} }
+links: { delay: 200 ms }
+warmUp: 0 s
+workload: { from: n1, once: 300 ms }
+timeline: [{ at: 0 s, partition: [[n3], "*"] }]
+end: 3 s
+assert: [noneLost]
+`,
+    );
+    // In the grid, n4 is not a neighbor of n1.
+    expect(stdout).toContain('4 nodes, grid');
+    expect(stdout).toContain('1 of 4 deliveries missing: message 1 from n1 never reached n3)');
+    expect(stdout).toContain('node IDs          n1 is n0, n2 is n1, n3 is n2 and 1 more');
   });
 
   // test/testbed/external/maelstrom.test.ts covers delivery tracking for Maelstrom nodes, and
@@ -77,7 +115,7 @@ describe.concurrent('Maelstrom nodes', requires('python'), () => {
       `sh -c 'read line; echo got "$line"; cat'`,
     );
     expect(stderr).toMatch(
-      /n\d exited before it was ready: the process wrote a line that is not valid JSON.*: +got \{"src":"c1","dest":"n\d"/,
+      /n\d exited before it was ready: the process wrote a line that is not valid JSON.*: +got \{"id":1,"src":"c\d","dest":"n\d"/,
     );
     expect(status).toBe(1);
   });

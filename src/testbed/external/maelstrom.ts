@@ -6,7 +6,7 @@
 import { constants, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
-import { setInterval } from 'node:timers/promises';
+import { setInterval, setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
@@ -17,7 +17,7 @@ import { UdpSocket } from '../../node/udp/udp-socket.js';
 import type { ExternalNodeEnvironment } from '../engines/external-node.js';
 import { SelfReportedState } from '../engines/inference/self-reported-state.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
-import { findBroadcastNumbers } from '../scenario/courses/maelstrom.js';
+import { findBroadcastNumbers, toMaelstromId } from '../scenario/courses/maelstrom.js';
 import { parseMessagesCommand } from '../scenario/programs/commands.js';
 import type { ExternalProgram } from '../scenario/programs/external-program.js';
 import { makePipes, type ProcessHandle, programFailedError } from '../supervisor/process-handle.js';
@@ -51,7 +51,7 @@ export async function launchMaelstrom(
     for (const socket of [input, output]) socket.destroy();
     instance.socket.close();
   });
-  const describeMissing = () => `no reply to ${instance.pendingTypes}`;
+  const describeMissing = () => instance.describePending();
   await instance.start(process, program.limits.start, () => instance.initialize(), describeMissing);
   void instance.pollUntilStopped();
   return instance;
@@ -83,24 +83,44 @@ function receiveLine(line: string, instance: MaelstromInstance, process: Process
 /** Interval between `read` requests, in milliseconds. */
 const READ_INTERVAL_MS = 100;
 
-/** The testbed's client ID, following Maelstrom's naming convention. */
-const CLIENT_ID = 'c1';
+/** Time after which an unanswered `read` request is abandoned, in milliseconds. This is Maelstrom's client timeout. */
+const READ_TIMEOUT_MS = 5_000;
+
+/** Delay before a request is repeated after an error reply, in milliseconds. */
+const RETRY_DELAY_MS = 100;
+
+/** The error codes `not-supported` and `malformed-request`, which a repeated request would only cause again. */
+const PERMANENT_ERROR_CODES: readonly unknown[] = [10, 12];
+
+/** The services that Maelstrom offers to nodes. They are meant for other workloads than broadcast. */
+const SERVICES = ['lin-kv', 'seq-kv', 'lww-kv', 'lin-tso'];
+
+/** Maximum length of a message body that is quoted in an error, in UTF-16 code units. */
+const MAX_QUOTED_CHARS = 200;
+
+/** A client request that the node has not replied to. */
+interface PendingRequest {
+  readonly body: MessageBody & { readonly type: string };
+  /** Network time after which an error reply is no longer retried, in milliseconds. */
+  readonly deadline: number;
+  readonly onReply: (reply: MessageBody) => void;
+}
 
 /**
  * An external node that uses Maelstrom's protocol. As in Maelstrom's broadcast workload, a client sends requests, and
- * the replies reveal which messages the node has. Each message to another node is sent as one UDP datagram, so link
- * faults apply to it.
+ * the replies reveal which messages the node has. The node may send to any other node, whatever the topology. Each such
+ * message is sent as one UDP datagram, so link faults apply to it.
  */
 export class MaelstromInstance extends SupervisedInstance {
-  private readonly pending = new Map<
-    unknown,
-    { readonly type: string; readonly onReply: (reply: MessageBody) => void }
-  >();
+  private readonly nodeId = toMaelstromId(this.index);
+  /** As in Maelstrom, each node has its own client, so a client ID and a `msg_id` identify a request in the network. */
+  private readonly clientId = `c${this.index}`;
+  private readonly pending = new Map<unknown, PendingRequest>();
   private lastId = 0;
-  /**
-   * Names of all current and former neighbors. The node may send to a former neighbor before it learns of the change.
-   */
-  private readonly linked: Set<string>;
+  /** The most recent message to the client that did not complete a request. It may explain a timeout. */
+  private lastRejected: MessageBody | undefined;
+  /** Datagrams for nodes that have not started yet. Nodes start at different times, which must not lose messages. */
+  private readonly held: { readonly bytes: Uint8Array; readonly to: number }[] = [];
 
   /** @param write Writes a line to the node's standard input. */
   constructor(
@@ -115,7 +135,6 @@ export class MaelstromInstance extends SupervisedInstance {
     readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {}),
   ) {
     super(init, { ...environment, inferredState: broadcasts, gossipAddress: formatAddress(socket.address) });
-    this.linked = new Set(this.neighborsOf(init.node));
     socket.receive((bytes, host, port) => {
       const message = verifyChecksum(bytes);
       if (message !== undefined && init.network.nodeOf({ host, port }) !== undefined) write(message);
@@ -124,7 +143,8 @@ export class MaelstromInstance extends SupervisedInstance {
 
   /** Sends the `init`, `topology` and `read` requests, and resolves when the node has replied to all three. */
   async initialize(): Promise<void> {
-    await this.request({ type: 'init', node_id: this.name, node_ids: this.init.network.names });
+    const ids = [...this.init.network.names.keys()].map(toMaelstromId);
+    await this.request({ type: 'init', node_id: this.nodeId, node_ids: ids });
     await this.sendTopology();
     await this.read();
   }
@@ -141,7 +161,7 @@ export class MaelstromInstance extends SupervisedInstance {
       this.broadcasts.addAcknowledged(number, this.now),
     );
     if ((await Promise.race([acknowledged.then(() => id), this.ended, timeoutElapsed])) !== undefined) return id;
-    const explanation = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
+    const explanation = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request${this.describeLastRejected()}`;
     throw programFailedError(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
   }
 
@@ -157,7 +177,6 @@ export class MaelstromInstance extends SupervisedInstance {
   }
 
   async addPeer(): Promise<void> {
-    for (const name of this.neighborsOf(this.index)) this.linked.add(name);
     void this.sendTopology();
   }
 
@@ -176,10 +195,13 @@ export class MaelstromInstance extends SupervisedInstance {
     });
   }
 
-  /** Sends `read` requests periodically until the node stops. */
+  /** Periodically sends the held messages and a `read` request, until the node stops. */
   async pollUntilStopped(): Promise<void> {
     try {
-      for await (const _ of setInterval(READ_INTERVAL_MS, undefined, { signal: this.ending })) await this.read();
+      for await (const _ of setInterval(READ_INTERVAL_MS, undefined, { signal: this.ending })) {
+        for (const { bytes, to } of this.held.splice(0)) this.send(bytes, to);
+        await Promise.race([this.read(), sleep(READ_TIMEOUT_MS, undefined, { ref: false })]);
+      }
     } catch {
       // The node has stopped.
     }
@@ -191,15 +213,29 @@ export class MaelstromInstance extends SupervisedInstance {
    * @throws MessageError if the line violates the protocol.
    */
   receive(line: string): void {
-    const { dest, body } = parseMessage(line);
-    if (dest === CLIENT_ID) this.receiveReply(body);
-    else if (dest === this.name) this.write(line);
-    else this.send(line, dest);
+    const { id, dest, body } = parseMessage(line);
+    if (/^c\d+$/.test(dest)) {
+      if (dest === this.clientId) this.receiveReply(body);
+      else this.lastRejected = body;
+      return;
+    }
+    // Maelstrom adds an `id` to every message. The line is not encoded again, because that would round large integers.
+    const message = id === undefined ? line.replace('{', `{"id":${++this.lastId},`) : line;
+    if (dest === this.nodeId) this.write(message);
+    else this.send(toDatagram(message, dest), this.findNode(dest));
   }
 
-  /** The types of the pending requests, formatted for an error message. */
-  get pendingTypes(): string {
-    return [...this.pending.values()].map(({ type }) => `"${type}"`).join(', ');
+  /** Describes the pending requests for an error message. */
+  describePending(): string {
+    const types = [...this.pending.values()].map(({ body }) => `"${body.type}"`);
+    return `no reply to ${types.join(', ')}${this.describeLastRejected()}`;
+  }
+
+  private describeLastRejected(): string {
+    if (this.lastRejected === undefined) return '';
+    const body = JSON.stringify(this.lastRejected).slice(0, MAX_QUOTED_CHARS);
+    if (this.lastRejected.type === 'error') return `; the last error reply was ${body}`;
+    return `; ${body} was ignored, because a reply must go to the request's "src" and have its "msg_id" as "in_reply_to"`;
   }
 
   private get now(): number {
@@ -209,59 +245,66 @@ export class MaelstromInstance extends SupervisedInstance {
   /** Sends the node a `topology` request that lists the neighbors of every node. */
   private sendTopology(): Promise<void> {
     const { network } = this.init;
-    const topology = network.names.map((name, node) => [name, this.neighborsOf(node)]);
+    const topology = network.names.map((_, node) => [
+      toMaelstromId(node),
+      [...network.neighbors(node)].map(toMaelstromId),
+    ]);
     return this.request({ type: 'topology', topology: Object.fromEntries(topology) });
   }
 
-  private neighborsOf(node: number): readonly string[] {
-    const { network } = this.init;
-    return [...network.neighbors(node)].map((neighbor) => network.names[neighbor] as string);
+  /** Returns the index of the node with a Maelstrom ID. Throws MessageError if there is no such node. */
+  private findNode(id: string): number {
+    const { length } = this.init.network.names;
+    const node = Number(/^n(0|[1-9]\d*)$/.exec(id)?.[1]);
+    if (node < length) return node;
+    if (SERVICES.includes(id))
+      throw new MessageError(`a message to the service "${id}", but Maelstrom's services are not supported`);
+    throw new MessageError(`a message to unknown node "${id}"; the node IDs are n0 to ${toMaelstromId(length - 1)}`);
   }
 
-  /**
-   * Sends a message to another node. Messages to former neighbors are dropped.
-   *
-   * @throws MessageError if the destination has never been a neighbor or the message does not fit in a datagram.
-   */
-  private send(message: string, to: string): void {
-    const node = this.init.network.find(to);
-    if (node === undefined) throw new MessageError(`a message to unknown node "${to}"`);
-    if (!this.linked.has(to)) {
-      const advice = 'set "topology: complete" if nodes choose their own neighbors';
-      throw new MessageError(`a message to "${to}", which is not its neighbor; ${advice}`);
+  /** Sends a datagram to another node, or holds the datagram if that node is starting for the first time. */
+  private send(bytes: Uint8Array, to: number): void {
+    const { network, links } = this.init;
+    if (network.state(to) === 'removed') return;
+    if (network.gossipAddress(to) === undefined) {
+      this.held.push({ bytes, to });
+      return;
     }
-    const bytes = addChecksum(message);
-    if (bytes.length > LIMITS.datagramBytes)
-      throw new MessageError(
-        `a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`,
-      );
-    const address = this.init.links.addressOf(node, this.index);
+    const address = links.addressOf(to, this.index);
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }
 
   /**
    * Sends a request and resolves when the node replies. `onReply` receives the reply body and may throw MessageError.
    */
-  private request(
-    body: MessageBody & { readonly type: string },
-    onReply: (reply: MessageBody) => void = () => {},
-  ): Promise<void> {
-    const id = ++this.lastId;
-    return new Promise((resolve) => {
-      this.pending.set(id, { type: body.type, onReply: (reply) => resolve(onReply(reply)) });
-      this.write(JSON.stringify({ src: CLIENT_ID, dest: this.name, body: { ...body, msg_id: id } }));
-    });
+  private request(body: PendingRequest['body'], onReply: PendingRequest['onReply'] = () => {}): Promise<void> {
+    return new Promise((resolve) =>
+      this.sendRequest({ body, deadline: this.now + this.clientTimeout, onReply: (reply) => resolve(onReply(reply)) }),
+    );
   }
 
+  private sendRequest(request: PendingRequest): void {
+    const id = ++this.lastId;
+    this.pending.set(id, request);
+    this.write(JSON.stringify({ id, src: this.clientId, dest: this.nodeId, body: { ...request.body, msg_id: id } }));
+  }
+
+  /** Handles a message to the client. Like Maelstrom's clients, it ignores a message that matches no pending request. */
   private receiveReply(body: MessageBody): void {
-    const { type, in_reply_to: id } = body;
-    const request = this.pending.get(id);
-    if (request === undefined)
-      throw new MessageError('an unexpected reply: "in_reply_to" must be the "msg_id" of a pending request');
-    if (type === 'error') throw new MessageError(`an error reply to "${request.type}"`);
-    if (type !== `${request.type}_ok`)
-      throw new MessageError(`a reply to "${request.type}" whose type is not "${request.type}_ok"`);
-    this.pending.delete(id);
+    const request = this.pending.get(body.in_reply_to);
+    if (request === undefined || body.type === 'error') this.lastRejected = body;
+    if (request === undefined) return;
+    const { type } = request.body;
+    if (body.type === 'error') {
+      // Maelstrom tolerates a failed operation, but not a failed setup.
+      const isOperation = type === 'broadcast' || type === 'read';
+      if (!isOperation || PERMANENT_ERROR_CODES.includes(body.code) || this.now > request.deadline)
+        throw new MessageError(`an error reply to "${type}"`);
+      setTimeout(() => this.pending.delete(body.in_reply_to) && this.sendRequest(request), RETRY_DELAY_MS).unref();
+      return;
+    }
+    if (body.type !== `${type}_ok`) throw new MessageError(`a reply to "${type}" whose type is not "${type}_ok"`);
+    this.pending.delete(body.in_reply_to);
     request.onReply(body);
   }
 }
@@ -274,11 +317,14 @@ interface MessageBody {
   readonly type?: unknown;
   readonly msg_id?: unknown;
   readonly in_reply_to?: unknown;
+  /** The error code, if `type` is `error`. */
+  readonly code?: unknown;
   readonly [field: string]: unknown;
 }
 
 /** A Maelstrom message, which is encoded as one JSON object per line. */
 interface MaelstromMessage {
+  readonly id: unknown;
   /** The ID of the sending node or client. */
   readonly src: string;
   readonly dest: string;
@@ -295,11 +341,11 @@ class MessageError extends Error {}
 function parseMessage(line: string): MaelstromMessage {
   const message = parseJson(line);
   if (!isObject(message)) throw new MessageError('a line that is not a JSON object');
-  const { src, dest, body } = message;
+  const { id, src, dest, body } = message;
   if (typeof src !== 'string' || typeof dest !== 'string')
     throw new MessageError('a message without the string fields "src" and "dest"');
   if (!isObject(body)) throw new MessageError('a message whose "body" is not an object');
-  return { src, dest, body };
+  return { id, src, dest, body };
 }
 
 function parseJson(line: string): unknown {
@@ -362,14 +408,12 @@ export class BroadcastSet extends SelfReportedState {
   }
 
   /**
-   * Records the reply to a `read` request that was sent at `askedAt`.
+   * Records the reply to a `read` request that was sent at `askedAt`. Duplicates are accepted, as in Maelstrom.
    *
-   * @throws MessageError if the reply contains a duplicate or unknown number, or omits a number that the node must
-   *   have.
+   * @throws MessageError if the reply contains an unknown number, or omits a number that the node must have.
    */
   addReadReply(messages: readonly unknown[], askedAt: number, now: number): void {
     const reply = new Set(messages);
-    if (reply.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
     for (const number of reply) this.addReturned(number, now);
     for (const [number, due] of this.dueTimes) {
       if (due > askedAt || reply.has(number)) continue;
@@ -394,9 +438,18 @@ export class BroadcastSet extends SelfReportedState {
   }
 }
 
-/** Appends a checksum byte that makes the XOR of all bytes zero, so that a flipped bit can be detected. */
-function addChecksum(message: string): Uint8Array {
+/**
+ * Encodes a message and appends a checksum byte that makes the XOR of all bytes zero, so that a flipped bit can be
+ * detected.
+ *
+ * @throws MessageError if the message does not fit in a datagram.
+ */
+function toDatagram(message: string, dest: string): Uint8Array {
   const bytes = Buffer.from(`${message}\0`);
+  if (bytes.length > LIMITS.datagramBytes)
+    throw new MessageError(
+      `a message of ${bytes.length} bytes to "${dest}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`,
+    );
   bytes[bytes.length - 1] = exclusiveOr(bytes);
   return bytes;
 }

@@ -21,7 +21,7 @@ import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
 import { minimumPerLinkDelay } from '../scenario/links/per-link-behavior.js';
-import { isSelfOrganizing } from '../scenario/membership.js';
+import { isFullyConnected, isSelfOrganizing } from '../scenario/membership.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
@@ -106,9 +106,10 @@ export class ScenarioRunner {
       fail,
     );
     this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail);
-    // In a self-organizing cluster, any two nodes could be neighbors, so the lower bounds assume a complete graph.
-    this.linkHistory = new LinkHistory(isSelfOrganizing(engine) ? new CompleteGraph(engine.names.length) : parts.links);
-    if (!isSelfOrganizing(engine)) engine.observe(this.linkHistory);
+    // If any two nodes can exchange datagrams, the lower bounds assume a complete graph.
+    const isComplete = isFullyConnected(scenario);
+    this.linkHistory = new LinkHistory(isComplete ? new CompleteGraph(engine.names.length) : parts.links);
+    if (!isComplete) engine.observe(this.linkHistory);
     this.down = new Set([...engine.names.keys()].filter((node) => engine.state(node) === 'down'));
     engine.observe({
       onNodeChange: (_at, node, change) => {

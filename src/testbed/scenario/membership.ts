@@ -7,6 +7,7 @@
 import { DEFAULT_CLUSTER } from '../../core/protocol/cluster.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
+import { courseOfNetwork, type ProgramAssignment } from './programs/external-program.js';
 
 /** Enables membership and failure detection on every node of a network. */
 export interface NetworkMembership {
@@ -19,6 +20,14 @@ export interface NetworkMembership {
 /** Reports whether the nodes of a network choose their own neighbors. */
 export function isSelfOrganizing({ membership }: { readonly membership?: NetworkMembership | undefined }): boolean {
   return membership !== undefined && membership.seeds.length > 0;
+}
+
+/** Reports whether any node can send datagrams to any other node, whether or not the two are linked. */
+export function isFullyConnected(network: {
+  readonly membership?: NetworkMembership | undefined;
+  readonly programs?: readonly ProgramAssignment[] | undefined;
+}): boolean {
+  return isSelfOrganizing(network) || courseOfNetwork(network.programs).isTopologyAdvisory === true;
 }
 
 /** The keys of a network file, or the corresponding fields of a request, that put the nodes in a cluster. */

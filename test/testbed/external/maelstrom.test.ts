@@ -1,21 +1,19 @@
 // Tests the Maelstrom adapter without external processes. The tests act as the node's program by exchanging lines with
 // `MaelstromInstance`.
 
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
 import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/inference/self-reported-state.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
 import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
 
-const NAMES = ['n1', 'n2', 'n3'];
+const NAMES = ['ann', 'bob', 'eve'];
 const open: MaelstromInstance[] = [];
-
-let isLinkDown = false;
 
 afterEach(() => {
   open.splice(0).forEach(({ socket }) => socket.close());
-  isLinkDown = false;
+  vi.useRealTimers();
 });
 
 /** Creates one instance in a line of three nodes. `written` collects the lines sent to its program. */
@@ -24,12 +22,14 @@ async function instanceOf(name: string) {
   const accepted: string[] = [];
   const network = {
     names: NAMES,
-    find: (wanted: string) => (NAMES.includes(wanted) ? NAMES.indexOf(wanted) : undefined),
+    state: () => 'up',
+    gossipAddress: (node: number) => open[node]?.gossipAddress,
     neighbors: (node: number) => new Set([[1], [0, 2], [1]][node]),
     nodeOf: ({ port }: Peer) => open.findIndex(({ socket }) => socket.address.port === port),
   };
-  const links = { addressOf: (node: number) => (isLinkDown ? undefined : open[node]?.socket.address) };
-  const init = { name, node: NAMES.indexOf(name), peers: [], network, links, time: { now: 0 } } as unknown as NodeInit;
+  const links = { addressOf: (node: number) => open[node]?.socket.address };
+  const time = { now: 0 };
+  const init = { name, node: NAMES.indexOf(name), peers: [], network, links, time } as unknown as NodeInit;
   const texts = new BroadcastSet({
     table: new MessageTable(),
     node: 1,
@@ -39,28 +39,25 @@ async function instanceOf(name: string) {
   const environment = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
   const instance = new MaelstromInstance(init, environment, (line) => written.push(line), texts);
   open.push(instance);
-  return { instance, written, accepted };
+  return { instance, written, accepted, time };
 }
 
-/** Creates instances for the neighbors n1 and n2. */
-async function pair() {
-  return { n1: await instanceOf('n1'), n2: await instanceOf('n2') };
-}
-
-const reply = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
+const reply = (body: object) => JSON.stringify({ src: 'n0', dest: 'c0', body });
 
 describe('MaelstromInstance', () => {
-  test('MaelstromInstance sends init, topology and read requests to a Maelstrom node at startup', async () => {
-    const { instance, written } = await instanceOf('n1');
+  test('MaelstromInstance sends init, topology and read requests with the IDs n0, n1 and so on', async () => {
+    const { instance, written } = await instanceOf('ann');
     const started = instance.initialize();
     const bodies = [
-      { type: 'init', msg_id: 1, node_id: 'n1', node_ids: NAMES },
-      { type: 'topology', msg_id: 2, topology: { n1: ['n2'], n2: ['n1', 'n3'], n3: ['n2'] } },
+      { type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0', 'n1', 'n2'] },
+      { type: 'topology', msg_id: 2, topology: { n0: ['n1'], n1: ['n0', 'n2'], n2: ['n1'] } },
       { type: 'read', msg_id: 3 },
     ];
     for (const body of bodies) {
-      await expect.poll(() => JSON.parse(written.at(-1) ?? '{}')).toEqual({ src: 'c1', dest: 'n1', body });
-      expect(instance.pendingTypes).toBe(`"${body.type}"`);
+      await expect
+        .poll(() => JSON.parse(written.at(-1) ?? '{}'))
+        .toEqual({ id: body.msg_id, src: 'c0', dest: 'n0', body });
+      expect(instance.describePending()).toBe(`no reply to "${body.type}"`);
       // Go encodes a nil slice as null.
       instance.receive(reply({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null }));
     }
@@ -68,28 +65,49 @@ describe('MaelstromInstance', () => {
   });
 
   test('MaelstromInstance publishes a message by broadcasting a number that represents it', async () => {
-    const { instance, written, accepted } = await instanceOf('n1');
+    const { instance, written, accepted } = await instanceOf('ann');
     const published = instance.publish('hello');
     const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
     expect(body).toEqual({ type: 'broadcast', msg_id: 1, message: expect.any(Number) as number });
     instance.receive(reply({ type: 'broadcast_ok', in_reply_to: 1 }));
     expect(await published).toBe(1);
-    expect(accepted).toEqual(['1 of n1: hello']);
+    expect(accepted).toEqual(['1 of ann: hello']);
   });
 
-  test("MaelstromInstance forwards a node's messages unchanged to its neighbors and to the node itself", async () => {
-    const { n1, n2 } = await pair();
-    const message = (dest: string) => `{"src": "n1",  "dest": "${dest}", "body": {"text": "é\\u2028"}}`;
-    n1.instance.receive(message('n2'));
-    n1.instance.receive(message('n1'));
-    await expect.poll(() => n2.written).toEqual([message('n2')]);
-    expect(n1.written).toEqual([message('n1')]);
+  test('MaelstromInstance adds an ID to a message and forwards it to a neighbor, a non-neighbor or the sender', async () => {
+    const nodes = [await instanceOf('ann'), await instanceOf('bob'), await instanceOf('eve')] as const;
+    const fields = (node: number) => `"src": "n0",  "dest": "n${node}", "body": {"é\\u2028": 9007199254740993}}`;
+    for (const node of nodes.keys()) nodes[0].instance.receive(`{${fields(node)}`);
+    await expect
+      .poll(() => nodes.map(({ written }) => written))
+      .toEqual(nodes.map((_, node) => [`{"id":${node + 1},${fields(node)}`]));
   });
 
-  test('MaelstromInstance silently drops a message that is addressed to a former neighbor', async () => {
-    const { n1 } = await pair();
-    isLinkDown = true;
-    expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
+  test('MaelstromInstance holds a message until its destination has started', async () => {
+    const { instance } = await instanceOf('ann');
+    const message = '{"id":7,"src":"n0","dest":"n1","body":{}}';
+    instance.receive(message);
+    const { written } = await instanceOf('bob');
+    void instance.pollUntilStopped();
+    await expect.poll(() => written).toEqual([message]);
+  });
+
+  test('MaelstromInstance ignores a reply that matches no request, and quotes it if a request times out', async () => {
+    const { instance } = await instanceOf('ann');
+    void instance.initialize();
+    instance.receive(reply({ type: 'init_ok' }));
+    expect(instance.describePending()).toContain('no reply to "init"; {"type":"init_ok"} was ignored');
+  });
+
+  test('MaelstromInstance repeats a request after an error reply, until the client timeout', async () => {
+    const { instance, written, time } = await instanceOf('ann');
+    vi.useFakeTimers();
+    void instance.read();
+    instance.receive(reply({ type: 'error', in_reply_to: 1, code: 11 }));
+    vi.runOnlyPendingTimers();
+    expect(JSON.parse(written[1] as string)).toMatchObject({ body: { type: 'read', msg_id: 2 } });
+    time.now = 1_001;
+    expect(() => instance.receive(reply({ type: 'error', in_reply_to: 2, code: 11 }))).toThrow('an error reply');
   });
 });
 
@@ -98,14 +116,13 @@ test.each([
   ['[1]', 'a line that is not a JSON object'],
   ['{"dest":"n2","body":{}}', 'a message without the string fields "src" and "dest"'],
   ['{"src":"n1","dest":"n2","body":1}', 'a message whose "body" is not an object'],
-  ['{"src":"n1","dest":"n9","body":{}}', 'a message to unknown node "n9"'],
-  ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to unknown node "seq-kv"'],
-  ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is not its neighbor'],
+  ['{"src":"n1","dest":"n3","body":{}}', 'a message to unknown node "n3"; the node IDs are n0 to n2'],
+  ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to the service "seq-kv"'],
+  ['{"src":"n1","dest":"bob","body":{}}', 'a message to unknown node "bob"'],
   [
     `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
-    'a message of 65551 bytes to "n2", which exceeds the datagram limit of 65507 bytes',
+    'a message of 65558 bytes to "n2", which exceeds the datagram limit of 65507 bytes',
   ],
-  [reply({ type: 'read_ok', in_reply_to: 7 }), 'an unexpected reply'],
   [reply({ type: 'error', in_reply_to: 1, code: 10 }), 'an error reply to "read"'],
   [reply({ type: 'ok', in_reply_to: 1 }), 'a reply to "read" whose type is not "read_ok"'],
   [
@@ -113,9 +130,9 @@ test.each([
     'a "read" reply whose "messages" field is not an array',
   ],
 ])('MaelstromInstance rejects an invalid output line with an explanation: %.60s', async (line, explanation) => {
-  const { n1 } = await pair();
-  void n1.instance.read();
-  expect(() => n1.instance.receive(line)).toThrow(explanation);
+  const { instance } = await instanceOf('ann');
+  void instance.read();
+  expect(() => instance.receive(line)).toThrow(explanation);
 });
 
 const [N2, N3] = [2, 3];
@@ -194,10 +211,10 @@ describe('BroadcastSet validation of read replies', () => {
     expect(() => set.addReadReply([], 1_100, 1_101)).toThrow('which the node had already acknowledged');
   });
 
-  test('BroadcastSet rejects a read reply that contains a duplicate or a value that was never broadcast', () => {
+  test('BroadcastSet accepts duplicates in a read reply, but rejects a value that was never broadcast', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     const [number] = numbers as [number];
-    expect(() => set.addReadReply([number, number], 0, 0)).toThrow('that contains a duplicate message');
+    expect(() => set.addReadReply([number, number], 0, 0)).not.toThrow();
     expect(() => set.addReadReply([number + 1], 0, 0)).toThrow(`contains ${number + 1}, which was never broadcast`);
     expect(() => set.addReadReply([String(number)], 0, 0)).toThrow(`contains "${number}", which was never broadcast`);
   });

@@ -45,8 +45,9 @@ import {
   trafficPerDelivery,
   worstMachineLoad,
 } from '../../../testbed/report/results.js';
-import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
+import { MAELSTROM, toMaelstromId } from '../../../testbed/scenario/courses/maelstrom.js';
 import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
+import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
@@ -380,12 +381,16 @@ function formatOutcome(strategy: StrategyRuns): string[] {
 const OPERATIONS_PER_BROADCAST = 2;
 
 /** Formats the metrics that Maelstrom reports, under Maelstrom's names as medians across the runs. */
-function formatMaelstromMetrics({ runs }: ScenarioRuns): string[] {
+function formatMaelstromMetrics({ scenario, runs }: StrategyRuns): string[] {
+  const ids = scenario.nodes.flatMap(({ name }, node) =>
+    name === toMaelstromId(node) ? [] : `${name} is ${toMaelstromId(node)}`,
+  );
   const perBroadcast = medianOf(runs, messagesPerBroadcast);
   return [
     'Maelstrom metrics',
     `  msgs-per-op       ${(perBroadcast / OPERATIONS_PER_BROADCAST).toFixed(2)}  (${perBroadcast.toFixed(2)} per broadcast, assuming one read per broadcast)`,
     `  stable-latencies  ${formatLatencies(runs)}`,
+    ...(ids.length === 0 ? [] : [`  node IDs          ${formatNames(ids, 3)} in the programs' messages and logs`]),
     '',
   ];
 }

@@ -20,7 +20,12 @@ import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/p
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { resolveHosts } from '../../../node/udp/addresses/hosts.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
-import { checkLinksCanChange, isSelfOrganizing, type NetworkMembership } from '../../scenario/membership.js';
+import {
+  checkLinksCanChange,
+  isFullyConnected,
+  isSelfOrganizing,
+  type NetworkMembership,
+} from '../../scenario/membership.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
@@ -120,7 +125,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   protected constructor(
     protected readonly options: EngineOptions,
     createLinks: (context: LinksContext) => Links = (context) =>
-      (isSelfOrganizing(options) ? new SwitchProxy(context) : new UdpProxy(context)) as SocketLinks as Links,
+      (isFullyConnected(options) ? new SwitchProxy(context) : new UdpProxy(context)) as SocketLinks as Links,
   ) {
     const { names, observers: networkObservers } = this;
     this.seed = options.seed;

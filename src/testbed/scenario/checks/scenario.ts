@@ -16,7 +16,7 @@ import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
 import { createMatcher, describeLinks } from '../faults/link-selector.js';
-import { isSelfOrganizing } from '../membership.js';
+import { isFullyConnected, isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
@@ -457,7 +457,7 @@ export function hasBuiltInNodes({ programs, nodes }: Scenario): boolean {
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
   for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
-  if (links === undefined || hasChangingLinks(scenario) || isSelfOrganizing(scenario)) return;
+  if (links === undefined || hasChangingLinks(scenario) || isFullyConnected(scenario)) return;
   const faults = [
     ...scenario.links,
     ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : [])),

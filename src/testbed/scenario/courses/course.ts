@@ -16,6 +16,8 @@ export interface Course {
   readonly usesPeersterProtocol: boolean;
   /** Whether nodes deliver the messages of each origin in order and exactly once. */
   readonly isOrdered: boolean;
+  /** If true, the topology only suggests neighbors, and any node can send to any other node. */
+  readonly isTopologyAdvisory?: boolean;
   readonly datagrams: DatagramFormat;
   /**
    * Command-line conventions of the programs. Undefined if programs take no flags and are configured through messages.

@@ -2,6 +2,14 @@ import type { Course } from './course.js';
 import { COURSE_2018 } from './peerster.js';
 
 /**
+ * Returns the ID under which Maelstrom programs know the node with the given index. Programs rely on the IDs being n0,
+ * n1 and so on, so the node's name in the network is not used.
+ */
+export function toMaelstromId(node: number): string {
+  return `n${node}`;
+}
+
+/**
  * Returns every six-digit number in a Maelstrom message. Any of them may be a broadcast value, because nodes choose
  * their own message formats.
  */
@@ -21,6 +29,7 @@ export const MAELSTROM: Course = {
   remark: 'in real time using the Maelstrom protocol',
   usesPeersterProtocol: false,
   isOrdered: false,
+  isTopologyAdvisory: true,
   datagrams: {
     kindOf: () => 'json',
     rumorsIn: (message) => findBroadcastNumbers(message).length,

@@ -1,4 +1,5 @@
-// The UDP proxy of a self-organizing cluster, in which any node can send to any other node.
+// The UDP proxy of a network in which any node can send to any other node: a self-organizing cluster, or a network of
+// Maelstrom nodes.
 //
 // Members pass addresses on to each other, so a node needs one address that is valid for all nodes, instead of one per
 // link as in udp-proxy.ts. Each node therefore has one proxy socket. A datagram from A to B enters at B's socket, and

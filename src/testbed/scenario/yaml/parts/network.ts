@@ -10,6 +10,7 @@ import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavi
 import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
 import { withDefaultCourseCommands } from '../../programs/commands.js';
 import {
+  courseOfNetwork,
   DEFAULT_PROGRAM,
   defaultEngineFor,
   PROGRAM_INTERFACES,
@@ -443,7 +444,8 @@ const fields = record('a network definition', {
   },
   topology: {
     shape: topology,
-    description: 'Graph that connects the nodes. Optional if `mobility` is set, and not allowed with `join`.',
+    description:
+      'Graph that connects the nodes. Optional if `mobility` is set, and not allowed with `join`. For Maelstrom programs, the graph is only a suggestion, and the default is `grid`.',
   },
   settings: {
     shape: nodeSettings,
@@ -526,6 +528,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     assert: assertions = [],
     ...given
   } = parsed;
+  const usesDefaultGrid = courseOfNetwork(given.programs).isTopologyAdvisory === true && given.mobility === undefined;
   return {
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
@@ -533,7 +536,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     ...resolveClusterConfig({ cluster: given.cluster, join, membership, tags, encrypted }),
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
-    topology: graph?.topology ?? [],
+    topology: graph?.topology ?? (usesDefaultGrid ? 'grid' : []),
     // If no course profile is set, reuse the parsed settings object so that errors can point to its position in the
     // file.
     settings: year === undefined ? (settings ?? {}) : { ...COURSES_BY_YEAR[year].times, ...settings },
