@@ -87,7 +87,11 @@ test.concurrent.each([
     'fail the run if they panic',
     'panics',
     ONE_MESSAGE,
-    [expect.stringMatching('^n1: POST /messaging/broadcast with body .*"chat".* got no response: panic: to be impl')],
+    [
+      expect.stringMatching(
+        '^n1: POST /messaging/broadcast with body .*"chat".* got no response: the handler crashed: to be impl',
+      ),
+    ],
   ],
 ])('nodes that use the 2021 protocol %s', async (_, fault, network, failures) => {
   expect(await runNetwork(fault, network)).toEqual(failures);

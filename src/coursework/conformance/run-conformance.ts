@@ -10,7 +10,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
-import { getFailureKey } from '../../testbed/supervisor/process-handle.js';
+import { getFailureKey, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
@@ -70,7 +70,7 @@ export async function runConformance(
   const isMandatory = (requirement: Requirement) =>
     options.strict === true || harnessOptions.deadlines.course.requiredIds.has(requirement);
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
-  const note = startFailure === undefined ? describeUnknownProtocol(results) : 'the node did not start';
+  const note = startFailure === undefined ? describeUnknownProtocol(results) : summarizeFailure(startFailure);
   const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>
     note === undefined
       ? computeRequirementResult(requirement, results, isMandatory(requirement))
@@ -193,9 +193,10 @@ function computeRequirementResult(
       note: 'the node does not meet this requirement, but the course does not require it; use --strict to treat this as a failure',
       evidence,
     };
-  if (results.some((result) => wasInterruptedByFailure(requirement, result)))
+  const failure = results.find((result) => wasInterruptedByFailure(requirement, result))?.failures[0];
+  if (failure !== undefined)
     return createSkippedResult(requirement, description, {
-      note: 'the node or its client failed before the check finished',
+      note: summarizeFailure(failure),
       reason: { kind: 'crashed' },
     });
   const checkedBy = results.filter(({ check, passed }) => requirement in check.requirements && passed.has(requirement));

@@ -14,7 +14,7 @@ import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
-import { splitFailureMessage } from '../../testbed/supervisor/process-handle.js';
+import { getFailureKey, splitFailureMessage, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
 import {
   type ConformanceReport,
@@ -61,32 +61,39 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
     ...grading.networks.map((network) => scoreNetwork(network, result)),
     ...scoreRequirements(requirements),
   ];
-  const problems = getProgramFailures(grading, result);
   const withFiles = (each: GradeFailure) => ({ ...each, command: withOverlay(each.command, result.overlayRoot) });
-  const unscored = (explanation: string) => ({
+  const startCommand = grading.networks[0]
+    ? networkCommand(grading, grading.networks[0].name)
+    : conformCommand(grading);
+  const unexplained = requirements.filter((each) => findCause(each, result) === undefined);
+  const withoutPoints = (explanation: string) => ({
     result,
     parts: parts.map((part) => ({ ...part, earned: 0, explanation })),
     requirements: [],
   });
   if (result.isGraderFailure === true)
     return {
-      ...unscored('the submission was not graded'),
+      ...withoutPoints('the submission was not graded'),
       total: undefined,
       failures: [],
       reviewNotes: [result.failure ?? ''],
     };
   if (result.failure !== undefined)
     return {
-      ...unscored('the submission failed to build or start'),
+      ...withoutPoints('the submission failed to build or start'),
       total: 0,
-      failures: problems.map(withFiles),
+      failures: [withFiles(createProgramFailure(result.failure, [], grading.maxPoints, startCommand))],
       reviewNotes: [],
     };
   return {
     result,
     parts,
     total: computeTotal(parts, grading),
-    failures: [...problems, ...getRequirementFailures(grading, requirements), ...getNetworkFailures(grading, result)]
+    failures: [
+      ...getProgramFailures(grading, result, requirements),
+      ...getRequirementFailures(grading, unexplained),
+      ...getNetworkFailures(grading, result),
+    ]
       .map(withFiles)
       .toSorted((one, other) => Number(one.cost === 0) - Number(other.cost === 0)),
     requirements,
@@ -116,8 +123,8 @@ export function joinIds(requirements: readonly RequirementGrade[], separator = '
   return requirements.map(({ requirement }) => requirement).join(separator);
 }
 
-function sumCosts(requirements: readonly RequirementGrade[]): number {
-  return requirements.reduce((sum, { cost }) => sum + cost, 0);
+function sumCosts(items: readonly { readonly cost: number }[]): number {
+  return items.reduce((sum, { cost }) => sum + cost, 0);
 }
 
 /** Sums the earned points, rounds half up to a multiple of `rounding`, and caps the total at `maxPoints`. */
@@ -180,11 +187,21 @@ export interface Grade {
 }
 
 /**
- * Returns the title of the first failure that costs points. Returns an empty string if there is no such failure or the
- * submission has no grade.
+ * Returns the title and cost of the first failure that costs points. Returns an empty string if there is no such
+ * failure or the submission has no grade.
  */
 export function getFirstFailureTitle({ failures: [problem], total }: Pick<Grade, 'failures' | 'total'>): string {
-  return total === undefined || problem === undefined || problem.cost === 0 ? '' : problem.title;
+  return total === undefined || problem === undefined || problem.cost === 0 ? '' : formatFailureTitle(problem);
+}
+
+/** Formats the title of a failure together with its cost. */
+export function formatFailureTitle({ title, cost }: GradeFailure): string {
+  return `${title} (${formatCost(cost)})`;
+}
+
+/** Formats a deduction, for example `−2.5 points`. */
+export function formatCost(cost: number): string {
+  return cost === 0 ? 'no points deducted' : `−${formatPoints(cost)} ${cost === 1 ? 'point' : 'points'}`;
 }
 
 /** Class-wide statistics for a requirement that at least one submission failed. */
@@ -221,55 +238,70 @@ export interface GradeFailure {
   readonly expected?: string;
   /** Datagrams and output lines that demonstrate the problem, in chronological order. */
   readonly evidence: readonly EvidenceItem[];
-  /**
-   * Points deducted. Undefined if the program failed to build, failed to start or crashed, because those deductions are
-   * included in the scores of the affected parts.
-   */
-  readonly cost?: number;
+  /** Points deducted. Each lost point is attributed to exactly one problem. */
+  readonly cost: number;
   /** Shell command that reproduces the problem when it is run in the submission's directory. */
   readonly command: string;
 }
 
 /**
- * Returns the build failures, startup failures and crashes of a submission. A failure that recurs in several networks
- * is reported once.
+ * Returns the startup failures and crashes of a submission. Each cause is reported once, with the cost of all runs that
+ * it affected and of all checks that it prevented.
  */
-function getProgramFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
-  const { failure, networks, conformance } = result;
-  const [first] = grading.networks;
-  if (failure !== undefined)
-    return [createProgramFailure(failure, '', first ? networkCommand(grading, first.name) : conformCommand(grading))];
-  const unstarted = networks.flatMap(({ name, runs, reasons = [] }) => {
-    const last = runs.at(-1);
-    const command = networkCommand(grading, name, last && last.seed + 1);
-    return reasons.map((reason) => createProgramFailure(reason, `in network ${name}`, command));
+function getProgramFailures(
+  grading: GradingConfig,
+  result: SubmissionResult,
+  requirements: readonly RequirementGrade[],
+): readonly GradeFailure[] {
+  const inNetworks = grading.networks.flatMap(({ name, points, scenario, seed }) => {
+    const { reasons, all, valid } = getNetworkRuns(result, name);
+    const unstarted = reasons.map((message) => ({ message, seed: seed + all, score: 0 }));
+    const crashed = valid.filter(hasProgramFailure).map((run) => ({
+      message: run.result.failures.join('\n'),
+      seed: run.seed,
+      score: scoreRun(run, scenario),
+    }));
+    return [...unstarted, ...crashed].map((run) => ({
+      message: run.message,
+      where: `network ${name} with seed ${run.seed}`,
+      cost: (points * (1 - run.score)) / (valid.length + reasons.length),
+      command: networkCommand(grading, name, run.seed),
+    }));
   });
-  const crashed = networks.flatMap(({ name, runs }) =>
-    runs.flatMap(({ seed, result: { failures } }) =>
-      failures.length === 0
-        ? []
-        : createProgramFailure(
-            failures.join('\n'),
-            `in network ${name} with seed ${seed}`,
-            networkCommand(grading, name, seed),
-          ),
-    ),
-  );
-  const duringConformance = (conformance?.failures ?? []).map((reason) =>
-    createProgramFailure(reason, 'during the conformance checks', conformCommand(grading)),
-  );
-  return deduplicateFailures([...unstarted, ...crashed, ...duringConformance]);
+  const inChecks = (result.conformance?.failures ?? []).map((message) => {
+    const affected = requirements.filter((each) => findCause(each, result) === message);
+    const only = joinIds(affected, ',') || undefined;
+    const where = `the conformance checks${only === undefined ? '' : ` of ${joinIds(affected)}`}`;
+    return { message, where, cost: sumCosts(affected), command: conformCommand(grading, only) };
+  });
+  const occurrences = [...inNetworks, ...inChecks];
+  return occurrences.flatMap((first) => {
+    const group = occurrences.filter(({ message }) => getFailureKey(message) === getFailureKey(first.message));
+    if (first !== group[0]) return [];
+    const places = truncateOccurrences(group.map(({ where, cost }) => `in ${where} (${formatCost(cost)})`));
+    const violated = requirements
+      .filter((each) => each.outcome === 'failed' && group.some(({ message }) => message === findCause(each, result)))
+      .map(({ requirement, statement }) => `${requirement} failed: ${statement}`);
+    return createProgramFailure(first.message, [...violated, ...places], sumCosts(group), first.command);
+  });
 }
 
-function createProgramFailure(reason: string, where: string, command: string): GradeFailure {
-  const { title, lines } = splitFailureMessage(reason);
-  return { title, details: [...(where === '' ? [] : [where]), ...lines], evidence: [], command };
+function createProgramFailure(message: string, places: readonly string[], cost: number, command: string): GradeFailure {
+  const { title, lines } = splitFailureMessage(message);
+  const details = places.length === 0 ? lines : [...places, '', title, ...lines];
+  return { title: summarizeFailure(message), details, evidence: [], cost, command };
 }
 
-/** Removes duplicate failures. The comparison ignores the first word of each title, which is usually a node name. */
-function deduplicateFailures(problems: readonly GradeFailure[]): readonly GradeFailure[] {
-  const kinds = problems.map(({ title }) => title.replace(/^\S+ /, ''));
-  return problems.filter((_, at) => kinds.indexOf(kinds[at] as string) === at);
+function hasProgramFailure({ result }: NetworkRun): boolean {
+  return result.failures.length > 0;
+}
+
+/** Returns the program failure that violated a requirement or prevented its check, or undefined if there is none. */
+function findCause({ outcome, note, check }: RequirementGrade, { conformance }: SubmissionResult): string | undefined {
+  const actual = outcome === 'failed' ? check?.evidence?.actual : undefined;
+  return conformance?.failures.find((message) =>
+    actual ? message.includes(`${actual};`) : outcome === 'prevented' && getFailureKey(message) === getFailureKey(note),
+  );
 }
 
 type Evidence = NonNullable<CheckedRequirement['evidence']>;
@@ -336,7 +368,9 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Gr
   const shown = selectRelevantEntries(requirement, evidence);
   const left = entries.length - shown.length;
   const others =
-    left === 0 ? [] : [{ at: 0, actor: '…', content: `${left} more (add --verbose to the command below to show all)` }];
+    left === 0
+      ? []
+      : [{ at: 0, actor: '…', content: `${left} entries omitted (add --verbose to the command below to show all)` }];
   const observed = actual === '' ? [] : [{ at: last, actor: 'the node', content: actual }];
   return {
     expected: summary === undefined ? expected : `${expected}: ${summary}`,
@@ -353,26 +387,29 @@ function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidenc
 
 /**
  * Returns one failure for each network with failed assertions. The first failed assertion is the title, and the others
- * are the details.
+ * are the details. Runs in which a program failed are left to `getProgramFailures`.
  */
 function getNetworkFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
-  return grading.networks.flatMap((network) => {
-    const { name } = network;
-    const { valid: runs } = getNetworkRuns(result, name);
+  return grading.networks.flatMap(({ name, points, scenario }) => {
+    const { valid, reasons } = getNetworkRuns(result, name);
+    const runs = valid.filter((run) => !hasProgramFailure(run));
     const failures = findFailedAssertions(runs).flatMap(({ assertion, failed }) =>
       failed.map(({ seed, measured }) => ({
         seed,
-        text: `assertion "${assertion}" failed${runs.length === 1 ? '' : ` with seed ${seed}`}: ${measured}`,
+        text: `assertion "${assertion}" failed${valid.length === 1 ? '' : ` with seed ${seed}`}: ${measured}`,
       })),
     );
     const [first, ...others] = failures;
     if (first === undefined) return [];
-    const { points, earned } = scoreNetwork(network, result);
+    const hints = (runs.find(({ seed }) => seed === first.seed)?.result.violations ?? []).map(
+      ({ requirement, node, description }) => `possible cause (${requirement}): ${node} ${description}`,
+    );
     return {
       title: `network ${name}: ${first.text}`,
-      details: others.map(({ text }) => text),
+      details: [...truncateOccurrences(hints), ...others.map(({ text }) => text)],
       evidence: [],
-      cost: points - earned,
+      cost:
+        runs.reduce((sum, run) => sum + points - points * scoreRun(run, scenario), 0) / (valid.length + reasons.length),
       command: networkCommand(grading, name, first.seed),
     };
   });
@@ -501,7 +538,7 @@ function scoreNetwork({ name, points, scenario }: GradingScenario, result: Submi
     name,
     points,
     earned,
-    explanation: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailureMessage(reasons[0]).title,
+    explanation: reasons[0] === undefined ? explainRuns(runs, scenario) : summarizeFailure(reasons[0]),
   };
 }
 
@@ -566,7 +603,7 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
   const details = [
     `${formatPercent(delivered)} of messages were delivered${delivered > 0 && delivered < 1 ? ' (this can vary between runs)' : ''}`,
     ...getPenalizedAssertions(first, scenario).map(({ assertion }) => `assertion "${assertion}" failed`),
-    ...(first.result.failures.length > 0 ? ['a program failed'] : []),
+    ...(hasProgramFailure(first) ? [summarizeFailure(first.result.failures.join('\n'))] : []),
   ].join(', ');
   if (runs.length === 1) return details;
   return `all assertions held in ${runs.length - imperfect.length} of ${runs.length} runs; with seed ${first.seed}: ${details}`;

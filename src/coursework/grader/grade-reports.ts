@@ -12,7 +12,14 @@ import {
   type JunitSuite,
 } from '../../testbed/report/exports.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
-import { type ClassGrades, formatPoints, type Grade, type GradeFailure, getFirstFailureTitle } from './grade-class.js';
+import {
+  type ClassGrades,
+  formatFailureTitle,
+  formatPoints,
+  type Grade,
+  type GradeFailure,
+  getFirstFailureTitle,
+} from './grade-class.js';
 import { renderClassPage, renderStudentPage } from './pages.js';
 
 interface Report {
@@ -245,9 +252,10 @@ function toJunitSuite({ result, parts, failures, reviewNotes }: Grade): JunitSui
 }
 
 /** Formats a failure and its evidence as plain text. */
-function formatFailure({ title, details, expected, evidence, cost, command }: GradeFailure): string {
+function formatFailure(failure: GradeFailure): string {
+  const { details, expected, evidence, command } = failure;
   return [
-    cost === 0 ? `${title} (no points deducted)` : title,
+    formatFailureTitle(failure),
     ...details.map((line) => `  ${line}`),
     ...(expected === undefined ? [] : [`  expected  ${expected}`]),
     ...evidence.map(({ at, actor, content }) => `  ${formatSeconds(at)}  ${actor}  ${content}`),

@@ -11,6 +11,7 @@ import { evidenceTable } from '../../testbed/report/html/sections.js';
 import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import {
   type ClassGrades,
+  formatCost,
   formatPoints,
   type Grade,
   type GradeFailure,
@@ -159,10 +160,7 @@ function failuresSection({ failures }: Grade): Section | undefined {
 }
 
 function failureMarkup({ title, details, expected, evidence, cost, command }: GradeFailure, isOpen: boolean): string {
-  const deduction =
-    cost === undefined
-      ? ''
-      : ` <span class="quiet">${cost === 0 ? 'no points deducted' : `−${formatPoints(cost)}`}</span>`;
+  const deduction = ` <span class="quiet">${formatCost(cost)}</span>`;
   const shown = [
     expected === undefined ? '' : `<p>Expected: ${escapeMarkup(expected)}</p>`,
     evidence.length === 0 ? '' : evidenceTable(evidence),

@@ -15,6 +15,7 @@ import type { ExternalNodeInit } from '../engines/external-node.js';
 import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/self-reported-state.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
+import { findCrash } from '../supervisor/crash-report.js';
 import { programFailedError } from '../supervisor/process-handle.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
@@ -227,9 +228,11 @@ export class HttpInstance extends SupervisedInstance {
     } catch (error) {
       this.ending.throwIfAborted();
       // Go closes the connection and logs a message when an HTTP handler panics.
-      const lines = await this.printed();
-      const panics = lines.flatMap(({ text }) => /http: (panic) serving \S+(: .*)/.exec(text)?.slice(1).join('') ?? []);
-      const reason = panics.at(-1) ?? (((error as Error).cause ?? error) as Error).message;
+      const crash = findCrash(await this.printed());
+      const reason =
+        crash === undefined
+          ? (((error as Error).cause ?? error) as Error).message
+          : `the handler crashed: ${crash.summary}`;
       unsuccessful.set(described, `got no response${signal.aborted ? ` within ${timeout / 1_000} s` : `: ${reason}`}`);
     }
     throw await this.createError(described, signal.aborted);

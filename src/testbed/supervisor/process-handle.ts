@@ -316,12 +316,9 @@ export function splitFailureMessage(message: string): { readonly title: string; 
   return { title: title.replace(LAST_OUTPUT_LABEL, ''), lines };
 }
 
-/** Matches an error from a compiler, for example `./main.go:3:2: undefined: x` or `error[E0425]: cannot find value`. */
-const COMPILER_ERROR = /^\S+\.\w+:\d+(:\d+)?: (?!warning|note)|^error(\[\w+\])?: /;
-
 /**
  * Returns the root cause of a program failure as a headline, for example `Crashed: nil pointer dereference at
- * main.go:133`. An exit status does not explain a failure, so the most relevant output line is added to it.
+ * main.go:133`. An exit status does not explain a failure, so the last diagnostic output line is added to it.
  */
 export function summarizeFailure(message: string): string {
   const { title, lines } = splitFailureMessage(message);
@@ -332,7 +329,7 @@ export function summarizeFailure(message: string): string {
   const printed = lines
     .flatMap((line) => (line.startsWith('  ') ? line.trim() : []))
     .filter((line) => line !== '' && line !== OMISSION_MARKER && parseLine(line) === undefined);
-  const line = printed.find((each) => COMPILER_ERROR.test(each)) ?? printed.at(-1);
+  const line = printed.at(-1);
   return line === undefined ? headline : `${headline} after printing "${line}"`;
 }
 

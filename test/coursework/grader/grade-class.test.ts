@@ -63,10 +63,30 @@ describe('network scoring', () => {
     expect(total).toBe(6.67);
     expect(failures).toMatchObject([
       {
-        title: 'n1 exited: exit status 2',
-        details: ['in network ring with seed 1', '  panic', 'n2 also exited'],
+        title: 'Exited with status 2 after printing "panic"',
+        details: [
+          'in network ring with seed 1 (−3.33 points)',
+          '',
+          'n1 exited: exit status 2',
+          '  panic',
+          'n2 also exited',
+        ],
       },
     ]);
+  });
+
+  test('gradeClass reports one crash once, with the cost of all runs and checks that it affected', () => {
+    const crash = (node: string) => `${node} crashed: nil pointer dereference at main.go:133; last output:\n  panic`;
+    const title = 'Crashed: nil pointer dereference at main.go:133';
+    const crashed = (seed: number) =>
+      run({ seed, assertionResults: LOST, deliveries: 0, result: { outcome: 'FAIL', failures: [crash(`n${seed}`)] } });
+    const checks = conformance({ G5: { note: title, reason: { kind: 'crashed' } } });
+    const { total, failures } = gradeOf(`${RING}requirements: { G5: 4 }`, {
+      ...withRuns(crashed(1), crashed(2)),
+      conformance: { ...checks, failures: [crash('the node')] },
+    });
+    expect(total).toBe(0);
+    expect(failures).toMatchObject([{ title, cost: 14 }]);
   });
 
   test('gradeClass excludes runs on an overloaded machine from the score and flags them for review', () => {
@@ -210,7 +230,7 @@ test('waiving a requirement counts it as passed and never lowers a total', () =>
   const cases = fc.record({
     states: fc.dictionary(fc.constantFrom(...ids), state),
     points: fc.dictionary(fc.constantFrom(...ids, 'G', 'A', 'O'), fc.integer({ min: 1, max: 20 })),
-    violated: fc.subarray(['G1', 'G5', 'A1'] as const as ('G1' | 'G5' | 'A1')[]),
+    violated: fc.subarray<'G1' | 'G5' | 'A1'>(['G1', 'G5', 'A1']),
     waived: fc.subarray([...ids]),
     added: fc.constantFrom(...ids),
     rounding: fc.constantFrom(0.01, 1, 3),
@@ -236,10 +256,15 @@ test('gradeClass awards zero points to a submission that fails to build and repo
   expect(gradeOf(`${RING}requirements: { G: 10 }`, { failure })).toMatchObject({
     total: 0,
     reviewNotes: [],
-    failures: [{ title: 'go build -o Peerster .: exit status 1', details: ['  main.go:3: undefined: x'] }],
+    failures: [
+      {
+        title: 'go build -o Peerster .: exit status 1 after printing "main.go:3: undefined: x"',
+        details: ['  main.go:3: undefined: x'],
+      },
+    ],
     parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
   });
-  expect(gradeOf('profile: 2021', { failure }).failures[0]?.command).toBe(
+  expect(gradeOf('profile: 2021', { failure }).failures[0]?.command).toEqual(
     expect.stringMatching(/^printf %s '.*' \| peerster network run - --seed 1 --directory \.$/s),
   );
 });

@@ -82,8 +82,8 @@ describe('grades.csv', () => {
         '',
         '60',
       ],
-      ['Bob, B.', '0', '0', '0', '20', 'make: exit status 2', '', '60'],
-      ['Carl', '10', '5', '15', '20', 'no output; this prevented the checks of G1', '', '60'],
+      ['Bob, B.', '0', '0', '0', '20', 'make: exit status 2 after printing "no "rule"" (−20 points)', '', '60'],
+      ['Carl', '10', '5', '15', '20', 'no output; this prevented the checks of G1 (−5 points)', '', '60'],
       ['Zoë', '10', '10', '20', '20', '', '', '75'],
     ]);
   });

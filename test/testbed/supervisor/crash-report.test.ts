@@ -184,10 +184,6 @@ test.each([
     'Exited with status 1 after printing "no route"',
   ],
   ['n1 exited before it was ready: exit status 0; no output', 'Exited before it was ready with status 0; no output'],
-  [
-    'make: exit status 2; last output:\n  a.go:3:1: undefined: x\n  make: Error 1',
-    'make: exit status 2 after printing "a.go:3:1: undefined: x"',
-  ],
 ])('summarizeFailure leads with the cause of %j', (message, headline) => {
   expect(summarizeFailure(message)).toBe(headline);
 });

@@ -208,7 +208,12 @@ export async function runBuild(
     const first = output.find((text) => /^[^\s:]+:\d+/.test(text)) ?? output[0] ?? 'no output';
     throw programFailedError(
       what,
-      { ...exit, timedOut: isTimeoutOrFetch, reason: `${first} (${command}: ${exit.reason})` },
+      {
+        ...exit,
+        crash: undefined,
+        timedOut: isTimeoutOrFetch,
+        reason: `${exit.crash ?? first} (${command}: ${exit.reason})`,
+      },
       {
         step: kind,
         ...(missingTool ? { missingTool } : exit.timedOut === true && { silent: 'yes' }),
