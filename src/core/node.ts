@@ -164,7 +164,7 @@ export class Node {
   }
 
   /** The node's clock, randomness and outbox, which the wire layer shares. */
-  get context(): Context {
+  get context(): Context & { readonly settings: Settings } {
     return this.parts;
   }
 

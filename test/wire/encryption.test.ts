@@ -3,7 +3,7 @@
 import { createDecipheriv, createHmac, hkdfSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import type { Context, Peer } from '../../src/core/protocol/context.js';
+import type { Peer } from '../../src/core/protocol/context.js';
 import type { DropReason } from '../../src/core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../src/core/protocol/limits.js';
 import { rumor, status } from '../../src/core/protocol/packet.js';
@@ -59,6 +59,7 @@ interface StationOptions {
   readonly maxDatagramsPerKey?: number;
   /** The address that the station believes it has. */
   readonly address?: string;
+  readonly keepaliveInterval?: number;
 }
 
 /** An encryption layer without a node, which exchanges texts. */
@@ -77,6 +78,7 @@ class Station {
   ) {
     const context = {
       timers: this.timers,
+      settings: { keepaliveInterval: options.keepaliveInterval ?? 1_000 },
       get now() {
         return network.now;
       },
@@ -85,7 +87,7 @@ class Station {
         onLimit: (name: LimitName) => this.limits.push(name),
       },
     };
-    this.layer = new EncryptionLayer(context as unknown as Context, {
+    this.layer = new EncryptionLayer(context as unknown as ConstructorParameters<typeof EncryptionLayer>[0], {
       keys: [OLD],
       cluster: 'red',
       address: `${network.peer(index).host}:5000`,
@@ -174,6 +176,30 @@ describe('EncryptionLayer', () => {
       network.run(Number(text) * 100);
     }
     expect([b.received, network.ofKind('hello').length]).toEqual([numbers(40), 1]);
+  });
+
+  test.each([200, 1_000, 5_000])('adds no datagram to keepalives that are %i ms apart', (keepaliveInterval) => {
+    const { network, a, b } = connected({ keepaliveInterval });
+    const alternate = (rounds: number): void => {
+      for (const text of numbers(2 * rounds)) {
+        const [from, to] = Number(text) % 2 === 0 ? [a, b] : [b, a];
+        from.send(text, to.index);
+        network.run(keepaliveInterval / 2);
+      }
+    };
+    alternate(2);
+    const before = network.ofKind('data').length;
+    alternate(10);
+    expect([network.ofKind('data').length - before, network.ofKind('hello').length]).toEqual([20, 1]);
+  });
+
+  test('keeps one session with a silent peer if keepaliveInterval exceeds the lifetime of an idle session', () => {
+    const { network, a, b } = connected({ keepaliveInterval: 3_600_000 });
+    for (const text of numbers(10)) {
+      a.send(text, 1);
+      network.run(20_000);
+    }
+    expect([b.received, network.ofKind('hello').length]).toEqual([numbers(10), 1]);
   });
 
   test('loses no packet after any idle time', () => {

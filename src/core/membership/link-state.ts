@@ -41,8 +41,8 @@ export interface LinkState {
   onLinkDown(neighbor: LinkedMember): void;
   /** Reports the hash in a neighbor's keepalive. The table repairs a difference that persists. */
   onNeighborHash(peer: Peer, hash: number): void;
-  /** Reports that this node has resumed after a pause. The table restarts its failure timers. */
-  onResumed(): void;
+  /** Reports that a timer for `dueAt` has fired. If the timer is late, the table postpones its failure reports. */
+  onTimer(dueAt: number): void;
   /** Publishes a change of this node's address, or of whether the node chooses its neighbors. */
   update(changes: Partial<Pick<MemberRecord, 'address' | 'choosesNeighbors'>>): void;
 

@@ -24,6 +24,8 @@ export interface MemberLink extends LinkedMember {
   echoedTick: number;
   /** Time of the last confirmation, in milliseconds. */
   confirmedAt: number;
+  /** Time by which this node's stalls have advanced `confirmedAt` since the last confirmation, in milliseconds. */
+  lostTime: number;
   /** Time of the last probe, in milliseconds. */
   probedAt: number;
 }
@@ -104,7 +106,10 @@ export class MemberLinks {
     if (ticksBetween(link.stamp, stamp) >= SHORT_STAMP_RANGE / 2) return false;
     // An old echo confirms nothing, but its keepalive is still answered. Two nodes that were both paused have no other.
     const isRecent = age * STAMP_TICK_MS <= settings.linkTimeout + settings.keepaliveInterval;
-    if (isRecent && stamp !== link.stamp) link.confirmedAt = now;
+    if (isRecent && stamp !== link.stamp) {
+      link.confirmedAt = now;
+      link.lostTime = 0;
+    }
     link.echoedTick = tick - age;
     link.stamp = stamp;
     if (type === KeepaliveType.probe) this.send(link, KeepaliveType.plain);
@@ -125,9 +130,19 @@ export class MemberLinks {
     if (roundTrip + this.context.settings.keepaliveInterval > this.probeDelay) this.send(link, KeepaliveType.plain);
   }
 
-  /** Extends all timeouts by the time for which this node did not run, and so could not receive keepalives. */
+  /**
+   * Extends the timeouts by the time for which this node did not run, and so could not receive keepalives. A link that
+   * has already gained `linkTimeout` gains no more. A starved node would otherwise keep its link to a crashed member,
+   * and so keep that member alive in every view.
+   */
   excusePause(ms: number): void {
-    for (const link of this.all) link.confirmedAt = Math.min(this.context.now, link.confirmedAt + ms);
+    const { now, settings } = this.context;
+    for (const link of this.all) {
+      if (link.lostTime >= settings.linkTimeout) continue;
+      const lost = Math.min(ms, now - link.confirmedAt);
+      link.confirmedAt += lost;
+      link.lostTime += lost;
+    }
   }
 
   /** Sends the keepalives and probes that are due, and ends expired links. Returns the time of the next call. */

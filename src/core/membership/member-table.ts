@@ -35,6 +35,7 @@ import { type MemberRecord, type MemberUpdate, memberAck, type Tags } from '../p
 import type { Connections, Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { LinkedMember, LinkState, LinkStateListener, MembershipContext } from './link-state.js';
+import { LocalHealth } from './local-health.js';
 import { MemberList, type StateChange, stateAfter } from './member-list.js';
 import { RecordSender } from './record-sender.js';
 import { type MemberEntry, RecordStore } from './record-store.js';
@@ -68,6 +69,7 @@ export class MemberTable implements LinkState, Timer {
   /** Whether the neighbors have acknowledged this node's departure, or have had enough time to do so. */
   hasLeft = false;
   private readonly store: RecordStore;
+  private readonly health: LocalHealth;
   private readonly senders = new Map<Peer, RecordSender>();
   private readonly unsettled = new Set<MemberEntry>();
   /** The cached value of `reachable`. */
@@ -79,8 +81,6 @@ export class MemberTable implements LinkState, Timer {
   private nextBatchAt = NEVER;
   private nextExpiryAt = NEVER;
   private leaveDeadline = NEVER;
-  /** The end of the period after this node's own pause in which it reports no failures. */
-  private graceEndsAt = -NEVER;
   private defendedAt = -NEVER;
   private firstRefusalAt: number | undefined;
 
@@ -102,6 +102,7 @@ export class MemberTable implements LinkState, Timer {
     };
     this.store = new RecordStore(own, context.now);
     this.members = new MemberList(context, this.store);
+    this.health = new LocalHealth(context.settings.linkTimeout);
   }
 
   get self(): MemberRecord {
@@ -171,8 +172,13 @@ export class MemberTable implements LinkState, Timer {
     }
   }
 
-  onResumed(): void {
-    this.graceEndsAt = this.context.now + this.detectionTime;
+  onTimer(dueAt: number): void {
+    const { now, settings } = this.context;
+    const lost = this.health.measure(dueAt, now);
+    if (lost < 1) return;
+    // The limit ensures that a node that hardly runs still reports failures.
+    for (const entry of this.unsettled)
+      if (entry.lostTime < settings.linkTimeout) entry.lostTime += Math.floor(Math.min(lost, now - entry.since));
   }
 
   update(changes: Partial<Pick<MemberRecord, 'address' | 'choosesNeighbors' | 'tags'>>): void {
@@ -225,8 +231,8 @@ export class MemberTable implements LinkState, Timer {
   }
 
   fire(now: number): void {
-    // The overlay also reports pauses, but its timer may fire after this one.
-    if (now - this.nextBatchAt > this.context.settings.keepaliveInterval / 2) this.onResumed();
+    // The overlay also reports stalls, but its timer may fire after this one.
+    this.onTimer(this.nextBatchAt);
     if (now >= this.nextBatchAt) this.runBatch(now);
     if (now >= this.nextExpiryAt) this.removeExpired(now);
     for (const sender of this.senders.values()) sender.retransmit();
@@ -299,7 +305,10 @@ export class MemberTable implements LinkState, Timer {
       sender.queue.delete(entry);
       if (record.departure === undefined && isUpdated(before, record)) this.members.onUpdated(entry);
     }
-    if (entry.isStale) entry.since = Math.floor(now);
+    if (entry.isStale) {
+      entry.since = Math.floor(now);
+      entry.lostTime = 0;
+    }
     entry.isStale = false;
     entry.source = sender.neighbor.peer;
     // A record is forwarded even if it disconnects its member, so that the member can refute a forgery in time.
@@ -407,7 +416,8 @@ export class MemberTable implements LinkState, Timer {
     }
     if (!this.store.isReachable(entry)) {
       if (entry.isStale) return undefined;
-      if (now < Math.max(dueAt, this.graceEndsAt)) return Math.max(dueAt, this.graceEndsAt);
+      const failsAt = dueAt + entry.lostTime + Math.floor(this.health.margin);
+      if (now < failsAt) return failsAt;
       entry.isStale = true;
       if (state === 'alive') this.change(entry, 'unreachable');
       return undefined;

@@ -152,7 +152,7 @@ export class Overlay implements LinkStateListener, Timer {
   fire(now: number): void {
     const lateness = now - this.dueAt;
     this.links.excusePause(lateness);
-    if (lateness > this.context.settings.keepaliveInterval / 2) this.table.onResumed();
+    this.table.onTimer(this.dueAt);
     let next = this.links.poll();
     if (!this.isLeaving) {
       this.dialer.expire();
@@ -356,6 +356,7 @@ export class Overlay implements LinkStateListener, Timer {
       stamp: stamp % SHORT_STAMP_RANGE,
       echoedTick: echo - offset,
       confirmedAt: this.context.now,
+      lostTime: 0,
       probedAt: Number.NEGATIVE_INFINITY,
     };
     links.add(link);

@@ -18,6 +18,8 @@ export class MemberEntry {
    * date without this node having heard of it.
    */
   isStale = false;
+  /** Time that this node has lost to its own stalls while the member was unreachable, in whole milliseconds. */
+  lostTime = 0;
   /** The neighbor that sent the record, until the record has been forwarded to the other neighbors. */
   source: Peer | undefined = undefined;
 
@@ -110,6 +112,7 @@ export class RecordStore {
     this.graph.search((vertex) => {
       const entry = this.at(vertex);
       entry.since = Math.floor(now);
+      entry.lostTime = 0;
       if (this.isReachable(entry)) this.unreachable.delete(entry);
       else this.unreachable.add(entry);
       onChanged(entry);

@@ -21,6 +21,7 @@ import type { Context, Peer } from '../../core/protocol/context.js';
 import type { DropReason } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import { HandshakeType } from '../../core/protocol/link-packet.js';
+import type { Settings } from '../../core/protocol/settings.js';
 import type { Timer } from '../../core/protocol/timers.js';
 import { checkClusterHeader, encryptedKindOf } from '../cluster-header.js';
 import type { WirePacket } from '../codec.js';
@@ -31,8 +32,10 @@ import type { ClusterKey, EncryptedSession } from './session.js';
 
 /** Time for which an acknowledgment waits for a packet that makes it unnecessary. */
 const ACK_DELAY_MS = 100;
-/** Minimum time between a node's last datagram and an acknowledgment. A keepalive per second avoids them all. */
-const ACK_INTERVAL_MS = 1_150;
+/** Time by which a keepalive may be late and still make an acknowledgment unnecessary. */
+const KEEPALIVE_MARGIN_MS = 150;
+/** Upper bound of `ackInterval`. It is well below `SEND_IDLE_MS`, so that a session in use does not become idle. */
+const MAX_ACK_INTERVAL_MS = 60_000;
 /** Time that is allowed for a round trip before a missing acknowledgment starts a handshake. */
 const ROUND_TRIP_MS = 450;
 /** Intervals between the first transmissions of a hello or a confirmation. The last interval repeats. */
@@ -131,7 +134,7 @@ export class EncryptionLayer implements Timer {
   private armedFor = NEVER;
 
   constructor(
-    private readonly context: Context,
+    private readonly context: Context & { readonly settings: Pick<Settings, 'keepaliveInterval'> },
     private readonly options: EncryptionLayerOptions,
   ) {
     this.handshaker = new Handshaker(options.crypto, options.cluster, options.address, (name) => this.onLimit(name));
@@ -188,6 +191,11 @@ export class EncryptionLayer implements Timer {
       if (channel.handshake === undefined && now >= channel.heardAt + SESSION_IDLE_MS) this.close(channel);
       else this.schedule(channel);
     }
+  }
+
+  /** Minimum time between a node's last datagram and an acknowledgment. Regular keepalives avoid them all. */
+  private get ackInterval(): number {
+    return Math.min(this.context.settings.keepaliveInterval + KEEPALIVE_MARGIN_MS, MAX_ACK_INTERVAL_MS);
   }
 
   private dispatch(datagram: Uint8Array, from: Peer): Uint8Array | DropReason {
@@ -263,7 +271,7 @@ export class EncryptionLayer implements Timer {
     channel.answerBy = NEVER;
     channel.isSilent = false;
     if (hasPacket && channel.ackAt === NEVER)
-      channel.ackAt = Math.max(now + ACK_DELAY_MS, channel.sentAt + ACK_INTERVAL_MS);
+      channel.ackAt = Math.max(now + ACK_DELAY_MS, channel.sentAt + this.ackInterval);
     const isAdopted = this.shouldSendIn(session, channel);
     session.isConfirmed = true;
     if (isAdopted) channel.current = session;
@@ -288,7 +296,8 @@ export class EncryptionLayer implements Timer {
     if (current !== undefined) {
       this.transmit(channel, current, current.seal(bytes), packet);
       if (channel.answerBy === NEVER && !channel.isSilent)
-        channel.answerBy = Math.max(this.context.now + ACK_DELAY_MS, channel.heardAt + ACK_INTERVAL_MS) + ROUND_TRIP_MS;
+        channel.answerBy =
+          Math.max(this.context.now + ACK_DELAY_MS, channel.heardAt + this.ackInterval) + ROUND_TRIP_MS;
     }
     // A packet that was sent is kept too, in case the peer turns out to have restarted.
     this.addPending(channel, { packet, bytes, at, sentTo: current?.parameters.peerProcess });

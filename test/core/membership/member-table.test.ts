@@ -126,6 +126,25 @@ describe('failure detection', () => {
     expect([takeChanges(a), takeChanges(b)]).toEqual([[], ['a unreachable', 'a recovered']]);
   });
 
+  test('delays a report by the time lost in a stall and by an equal margin, until it has run without stalls', () => {
+    const network = new TableNetwork();
+    const [b, a, c] = network.chain('b', 'a', 'c');
+    network.crash(b);
+    network.run(900);
+    a.isRunning = false;
+    // The node's timer fires about 600 ms late.
+    network.run(700);
+    a.isRunning = true;
+    network.run(500);
+    expect(takeChanges(a)).toEqual([]);
+    network.run(200);
+    expect(takeChanges(a)).toEqual(['b unreachable']);
+    network.run(10_000);
+    network.crash(c);
+    network.run(1_050);
+    expect(takeChanges(a)).toEqual(['c unreachable']);
+  });
+
   test('forgets a failed member after memberExpiry, and does not learn it again from a neighbor', () => {
     const network = new TableNetwork(1, { memberExpiry: 5_000 });
     const [a, b, c] = network.chain('a', 'b', 'c');

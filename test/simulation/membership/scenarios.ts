@@ -44,6 +44,8 @@ const MASS_CHANGE_TIMEOUT_MS = 30_000;
 const HEAL_TIMEOUT_MS = 15_000;
 /** Time within which a member that has lost all its neighbors must be alive in every view, in milliseconds. */
 const RECONNECT_TIMEOUT_MS = 5_000;
+/** Time within which every member of an overloaded cluster must report a crash, in milliseconds. */
+const OVERLOAD_DETECTION_TIMEOUT_MS = 20_000;
 /** Maximum idle traffic that any node may send, with IP and UDP headers, in bytes per second. */
 const MAX_IDLE_BYTES_PER_SECOND = 800;
 
@@ -51,6 +53,7 @@ export const SCENARIOS = {
   loss: { seeds: 50, size: { durationMs: 300_000 }, run: loseDatagrams },
   deaf: { seeds: 50, size: {}, run: blockIncoming },
   pause: { seeds: 50, size: { durationMs: 10_000 }, run: pauseNode },
+  overload: { seeds: 50, size: { nodes: 12 }, run: stallAllNodes },
   partition: {
     seeds: 5,
     size: { durationMs: 3_600_000 },
@@ -113,6 +116,40 @@ function pauseNode(cluster: EmulatedCluster, options: RunOptions): Promise<void>
     await cluster.network.pause(victim);
     return () => cluster.network.resume(victim);
   });
+}
+
+/**
+ * Every node alternates between running and pausing, each for 0.1 to 2 s, as on a machine that is short of CPU time.
+ * One node crashes after `durationMs`. All other members report the crash in time, and report no other member.
+ */
+async function stallAllNodes(cluster: EmulatedCluster, { durationMs }: RunOptions): Promise<void> {
+  const { network, random } = cluster;
+  const start = cluster.now;
+  const victim = cluster.draw(1)[0] as number;
+  const switchAt = new Map(cluster.running.map((node) => [node, start + random.below(2_000)]));
+  const runStalling = async (ms: number): Promise<void> => {
+    for (const end = cluster.now + ms; cluster.now < end; cluster.run(10))
+      for (const [node, at] of switchAt) {
+        if (cluster.now < at) continue;
+        await (network.state(node) === 'up' ? network.pause(node) : network.resume(node));
+        switchAt.set(node, cluster.now + 100 + random.below(1_900));
+      }
+  };
+  await runStalling(durationMs);
+  const crashedAt = cluster.now;
+  await network.crash(victim);
+  switchAt.delete(victim);
+  await runStalling(OVERLOAD_DETECTION_TIMEOUT_MS);
+  const reports = cluster.failureReportsSince(start);
+  const detections = reports.filter(({ at, name }) => at >= crashedAt && name === `n${victim}`);
+  const falseCount = reports.length - detections.length;
+  const missedCount = switchAt.size - new Set(detections.map(({ observer }) => observer)).size;
+  cluster.check(falseCount === 0, `${falseCount} reports of running members`);
+  cluster.check(missedCount === 0, `${missedCount} members have not reported the crash of n${victim}`);
+  cluster.figures['false failure reports'] = falseCount;
+  cluster.figures['detection (ms)'] = (missedCount > 0 ? cluster.now : (detections.at(-1)?.at ?? 0)) - crashedAt;
+  for (const node of switchAt.keys()) if (network.state(node) === 'paused') await network.resume(node);
+  cluster.checkConvergence(HEAL_TIMEOUT_MS, 'the fault');
 }
 
 type EndFault = () => void | Promise<void>;
