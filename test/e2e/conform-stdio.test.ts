@@ -41,14 +41,15 @@ test('datagrams that a stdio node sends to itself or to an unknown address are d
 test.each([
   ['silent', ''],
   ['crashed', 'if (JSON.parse(line).event !== "start") process.exit(2);'],
-  ['blocked-by', 'console.log(JSON.stringify({ send: "GgA=", to: JSON.parse(line).from ?? "10.0.0.99:5000" }));'],
+  [undefined, 'console.log(JSON.stringify({ send: "GgA=", to: JSON.parse(line).from ?? "10.0.0.99:5000" }));'],
 ])('the checker gives the reason %s for a requirement that it could not observe', async (kind, behavior) => {
   const script = `require("node:readline").createInterface(process.stdin).on("line", (line) => {
     ${behavior} console.log(JSON.stringify({ done: true })); });`;
   const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `node -e '${script}' --` } as const;
   const options = { only: new Set<Requirement>(['M3']), jobs: 1, attempts: 1 };
   const result = await runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
-  expect(result.requirements).toMatchObject([{ state: 'skipped', reason: { kind } }]);
+  expect(result.requirements).toMatchObject([{ state: 'skipped' }]);
+  expect(result.requirements[0]?.reason?.kind).toBe(kind);
 });
 
 describe('conformance checks of the Go stdio node', requires('go'), () => {

@@ -48,7 +48,7 @@ export function formatConformanceReport(
     countLine(requirements),
     ...hiddenEvidence(failed.slice(shown.length)),
     ...warningsLine(requirements),
-    ...untestedLine(requirements),
+    ...untestedLine(result),
     [span('next        ', 'bold'), span(suggestNextStep(result))],
   ];
 }
@@ -114,9 +114,9 @@ function warningsLine(results: readonly RequirementResult[]): readonly Line[] {
  * Returns the summary of untested requirements. The summary counts mandatory and optional requirements separately, and
  * explains why the first mandatory requirement was not tested.
  */
-function untestedLine(results: readonly RequirementResult[]): readonly Line[] {
-  const untested = getUntestedResults(results);
-  const others = countStates(results).skipped - untested.length;
+function untestedLine(result: ConformanceResult): readonly Line[] {
+  const untested = getUntestedResults(result.requirements, result.requiredIds);
+  const others = countStates(result.requirements).skipped - untested.length;
   const [first] = untested;
   const parts = [
     ...(first === undefined
@@ -214,14 +214,14 @@ function countStates(results: readonly RequirementResult[]): Readonly<Record<Req
 }
 
 /** Returns a one-line suggestion of what the author of the node should do next. */
-export function suggestNextStep({ failures, requirements: results }: ConformanceResult): string {
+export function suggestNextStep({ failures, requirements: results, requiredIds }: ConformanceResult): string {
   if (failures.length > 0)
     return 'fix the program failure first, because it can hide other problems; see the output above';
   const [failed] = getFailedResults(results);
   if (failed !== undefined) return `fix ${failed.requirement} first; see ${formatDocLinks(failed.requirement)}`;
   const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
   if (tested.size === 0) return 'see docs/guides/conformance.md for how to start a node and its client';
-  const [untested] = getUntestedResults(results);
+  const [untested] = getUntestedResults(results, requiredIds);
   if (untested !== undefined) return `${untested.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
     return 'test your node in a network with injected faults; see docs/guides/external-nodes.md';
@@ -239,10 +239,8 @@ function getFailedResults(results: readonly RequirementResult[]): readonly Requi
 }
 
 /** Returns the requirements that the EPFL course mandates but that could not be tested, in the order of the guide. */
-function getUntestedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
-  return sortByGuideOrder(
-    results.filter(({ requirement, state }) => state === 'skipped' && COURSE_2018.requiredIds.has(requirement)),
-  );
+function getUntestedResults(results: readonly RequirementResult[], ids: ReadonlySet<string> = COURSE_2018.requiredIds) {
+  return sortByGuideOrder(results.filter(({ requirement, state }) => state === 'skipped' && ids.has(requirement)));
 }
 
 /**

@@ -50,9 +50,9 @@ export function timingViolation(
  * Machine-readable reason why a requirement was not tested. The grader deducts the requirement's points only for
  * `crashed` (the node or its client failed) and `silent` (the node produced nothing to check).
  */
-export type SkipReason =
-  | { readonly kind: 'blocked-by'; readonly requirement: Requirement }
-  | { readonly kind: 'machine-busy' | 'no-client' | 'no-placeholder' | 'crashed' | 'silent' };
+export interface SkipReason {
+  readonly kind: 'machine-busy' | 'no-client' | 'no-placeholder' | 'crashed' | 'silent';
+}
 
 /**
  * Error that a check throws if it cannot determine whether the node meets a requirement. The message is shown to the
@@ -77,10 +77,7 @@ const PREREQUISITE_SYMPTOMS = {
 
 /** Returns the error for a check that cannot continue because the node violates a prerequisite. */
 export function createFailedPrerequisiteError(requirement: keyof typeof PREREQUISITE_SYMPTOMS): InconclusiveError {
-  return new InconclusiveError(`${PREREQUISITE_SYMPTOMS[requirement]} (${requirement})`, {
-    kind: 'blocked-by',
-    requirement,
-  });
+  return new InconclusiveError(`${PREREQUISITE_SYMPTOMS[requirement]} (${requirement})`);
 }
 
 /**

@@ -67,8 +67,8 @@ export async function runConformance(
       ? checks
       : [FALLBACK_CONFORMANCE_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
-  const isMandatory = (requirement: Requirement) =>
-    options.strict === true || harnessOptions.deadlines.course.requiredIds.has(requirement);
+  const { requiredIds } = harnessOptions.deadlines.course;
+  const isMandatory = (requirement: Requirement) => options.strict === true || requiredIds.has(requirement);
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
   const note = startFailure === undefined ? describeUnknownProtocol(results) : summarizeFailure(startFailure);
   const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>
@@ -79,7 +79,8 @@ export async function runConformance(
           reason: { kind: startFailure === undefined ? 'silent' : 'crashed' },
         }),
   );
-  return { failures: startFailure === undefined ? describeFailures(results) : [startFailure], requirements };
+  const failures = startFailure === undefined ? describeFailures(results) : [startFailure];
+  return { failures, requirements, requiredIds };
 }
 
 /**
@@ -247,8 +248,7 @@ function getSkipReason(requirement: Requirement, results: readonly CheckResult[]
   const [first = { note: 'the node sent no relevant packets and printed no relevant lines' }] = checkedBy.flatMap(
     ({ unchecked }) => unchecked ?? [],
   );
-  const hasOtherCause = first.reason !== undefined && first.reason.kind !== 'blocked-by';
-  return !hasOtherCause && wasSilent(requirement, checkedBy) ? { ...first, reason: { kind: 'silent' } } : first;
+  return wasSilent(requirement, checkedBy) ? { ...first, reason: first.reason ?? { kind: 'silent' } } : first;
 }
 
 /** The result of running a check once, against a freshly started node. */
@@ -531,6 +531,8 @@ export interface ConformanceResult {
   readonly failures: readonly string[];
   /** Results of the selected requirements, in the order of docs/reference/protocol.md. */
   readonly requirements: readonly RequirementResult[];
+  /** Requirements that are mandatory in the selected course year. Defaults to those of 2018. */
+  readonly requiredIds?: ReadonlySet<string>;
 }
 
 /** A datagram in hexadecimal and as a human-readable summary. */

@@ -16,6 +16,7 @@ import type {
   RequirementState,
 } from '../../../src/coursework/conformance/run-conformance.js';
 import { plainText } from '../../../src/testbed/report/terminal/board.js';
+import { COURSES_BY_YEAR } from '../../../src/testbed/scenario/courses/years.js';
 
 const FAILURE = 'the node exited: exit status 2; last output:\n  panic: no such <map>';
 const REQUIREMENTS: ConformanceResult['requirements'] = [
@@ -231,4 +232,14 @@ describe('suggestNextStep', () => {
       'see docs/guides/conformance.md for how to start a node and its client',
     );
   });
+});
+
+test('suggestNextStep treats an untested O4 as mandatory in 2019 but not in 2018', () => {
+  const requirements = [
+    { requirement: 'O3', state: 'passed', description: '', note: '' },
+    { requirement: 'O4', state: 'skipped', description: '', note: '' },
+  ] as const;
+  const mentionsO4 = (year: 2018 | 2019) =>
+    suggestNextStep({ failures: [], requirements, requiredIds: COURSES_BY_YEAR[year].requiredIds }).includes('O4');
+  expect([mentionsO4(2018), mentionsO4(2019)]).toEqual([false, true]);
 });

@@ -24,7 +24,7 @@ function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
 const withRuns = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
 /** Returns a grading file with points for the given requirements and no networks. */
 const only = (points: string) => `networks: []\nrequirements: { ${points} }`;
-const BLOCKED = { note: 'no acknowledgment', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
+const BLOCKED = { note: 'no acknowledgment' };
 const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
 describe('network scoring', () => {
@@ -208,7 +208,7 @@ describe('requirement scoring', () => {
 
 test('gradeClass reports a failed requirement without points as feedback, and lists that failure last', () => {
   const observed = { ...withRuns(run()), conformance: conformance({ G5: 'failed', G12: 'failed', F1: 'failed' }) };
-  const { failures } = gradeOf(only('G5: 10, F1: 10'), observed);
+  const { failures } = gradeOf(`${RING}requirements: { G5: 10, F1: 10 }`, observed);
   expect(failures.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
     ['G5', 10],
     ['F1', 10],
