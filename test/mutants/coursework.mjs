@@ -47,5 +47,5 @@ export const COURSEWORK = [
     'conformance: observed.conformance ?? before.conformance',
     'conformance: observed.conformance',
   ],
-  ['archive-file-count-is-unlimited', 'grader/unpack.ts', 'this.files--;', ''],
+  ['archive-file-count-is-unlimited', 'grader/unpack.ts', 'this.files += 1 + implied.length;', ''],
 ];
