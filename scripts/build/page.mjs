@@ -15,7 +15,9 @@ const source = join(root, 'src/web');
 export async function buildPage({ entry, out, stylesheet = 'style.css', define = {} }) {
   /** @type {import('esbuild').Metafile[]} */
   const metafiles = [];
-  const style = await bundle(stylesheet, metafiles);
+  const tokens = await bundle('../testbed/report/tokens.ts', metafiles);
+  const { TOKENS_CSS } = await import(`data:text/javascript,${encodeURIComponent(tokens)}`);
+  const style = TOKENS_CSS + (await bundle(stylesheet, metafiles));
   const worker = await bundle('network/graph/layout-worker.ts', metafiles);
   const frame = await bundle('strategy-editor/frame.ts', metafiles);
   const constants = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };

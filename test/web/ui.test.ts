@@ -1,9 +1,9 @@
 // Tests the shared utilities of the web UI: link detection, text formatting, storage, routing and color contrast.
 
-import { readFileSync } from 'node:fs';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { COLORS } from '../../src/testbed/report/tokens.js';
 import { splitLinks } from '../../src/web/node/messages-panel.js';
 import { linkTo, parseRoute } from '../../src/web/route.js';
 import { storedSignal } from '../../src/web/ui/browser.js';
@@ -139,16 +139,8 @@ describe('routing', () => {
   });
 });
 
-const css = readFileSync(new URL('../../src/web/ui/page.css', import.meta.url), 'utf8');
-
-/** The colors of the light theme and the overrides of the dark theme, by name. */
-const [light = {}, changes = {}] = [...css.matchAll(/:root \{([^}]*)\}/g)].map(
-  ([, block = '']): Record<string, string> =>
-    Object.fromEntries([...block.matchAll(/--([\w-]+): (#[0-9a-f]{6});/g)].map(([, name, color]) => [name, color])),
-);
-
 /** Pairs of text and background colors. */
-const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((color) =>
+const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'warn', 'source'].flatMap((color) =>
   ['ground', 'panel'].map((on) => [color, on]),
 );
 const ON_BUTTONS = [
@@ -158,6 +150,10 @@ const ON_BUTTONS = [
   ['accent', 'tint'],
   ['text', 'tint'],
   ['quiet', 'tint'],
+  ['quiet', 'button'],
+  ...['good', 'warn', 'bad'].flatMap((tone) =>
+    [tone, 'text', 'quiet', 'accent'].map((color) => [color, `${tone}-tint`]),
+  ),
 ];
 /** Pairs of graphic and background colors, which require less contrast than text. */
 const SHAPES = [
@@ -183,9 +179,10 @@ function contrast(one: string, other: string): number {
 }
 
 describe.each([
-  ['light', light],
-  ['dark', { ...light, ...changes }],
-])('%s theme', (_, colors) => {
+  ['light', 0],
+  ['dark', 1],
+] as const)('%s theme', (_, theme) => {
+  const colors = Object.fromEntries(Object.entries(COLORS).map(([name, values]) => [name, values[theme]]));
   const contrastOf = ([color, on]: readonly string[]): number =>
     contrast(colors[color as string] as string, colors[on as string] as string);
 

@@ -7,7 +7,7 @@ import { useRef } from 'preact/hooks';
 import { formatBytes } from '../../core/format.js';
 import { type CreateNetworkRequestSchema, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
-import { useCommand } from '../ui/controls.js';
+import { FilePicker, useCommand } from '../ui/controls.js';
 import { useFileDrop } from '../ui/hooks.js';
 import { openNetwork } from './session.js';
 
@@ -132,7 +132,12 @@ export function NewNetwork({ api }: { readonly api: Api }) {
           void command.run(() => createNetwork(api, toFileRequest(draft.value)));
         }}
       >
-        <FilePicker />
+        <FilePicker
+          label="Upload files"
+          hint="A network file and the files it references, or a graph (GraphML, GML or CSV)"
+          multiple
+          onFiles={(files) => void loadFiles(files)}
+        />
         <label>
           Network file contents
           <textarea
@@ -153,15 +158,6 @@ export function NewNetwork({ api }: { readonly api: Api }) {
         />
       </form>
     </section>
-  );
-}
-
-function FilePicker() {
-  return (
-    <label>
-      Upload a network file and the files it references, or a graph (GraphML, GML or CSV)
-      <input type="file" multiple onChange={({ currentTarget }) => void loadFiles([...(currentTarget.files ?? [])])} />
-    </label>
   );
 }
 

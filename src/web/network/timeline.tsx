@@ -2,10 +2,11 @@
 // change the clock of the emulated network itself.
 
 import { useSignal } from '@preact/signals';
+import { Pause, Play, SkipBack, SkipForward } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { CommandButton, CommandError, Icon, useCommand } from '../ui/controls.js';
+import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
 import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
 import { adjacentEventTimes } from './event-list.js';
@@ -25,17 +26,17 @@ export function Timeline({ session }: { readonly session: NetworkSession }) {
           aria-label="Go to the previous event"
           onClick={() => seekToAdjacentEvent(session, 'before')}
         >
-          <Icon shape="back" />
+          <SkipBack />
         </button>
         <button
           type="button"
           aria-label={playback.isPlaying.value ? 'Pause playback' : 'Play'}
           onClick={() => playback.toggle()}
         >
-          <Icon shape={playback.isPlaying.value ? 'pause' : 'play'} />
+          {playback.isPlaying.value ? <Pause /> : <Play />}
         </button>
         <button type="button" aria-label="Go to the next event" onClick={() => seekToAdjacentEvent(session, 'after')}>
-          <Icon shape="forward" />
+          <SkipForward />
         </button>
         <PlaybackTime playback={playback} />
         <button type="button" aria-pressed={playback.isLive.value} onClick={() => playback.goLive()}>

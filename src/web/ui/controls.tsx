@@ -2,10 +2,12 @@
 // banner.
 
 import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals';
+import { Check, Copy, Upload } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { type ConnectionState, describeError } from '../api/api.js';
 import { NETWORK_LIST_FRAGMENT } from '../route.js';
+import { Callout } from './components.js';
 
 /** The state of an asynchronous user action. */
 interface Command {
@@ -56,6 +58,8 @@ interface CommandButtonProps {
   readonly disabled?: boolean;
   /** Whether every click runs the command, even in quick succession. By default, a double-click counts as one click. */
   readonly isRepeatable?: boolean;
+  /** Variant classes, such as `primary` or `ghost small`. */
+  readonly class?: string;
   /** Tooltip text. */
   readonly title?: string;
 }
@@ -69,6 +73,7 @@ export function CommandButton({
   onCommand,
   disabled = false,
   isRepeatable = false,
+  class: className,
   title,
 }: CommandButtonProps) {
   const command = useCommand();
@@ -77,6 +82,7 @@ export function CommandButton({
     <>
       <button
         type="button"
+        class={className}
         title={title}
         disabled={disabled}
         aria-disabled={command.isRunning.value}
@@ -126,12 +132,14 @@ interface ConfirmButtonProps {
   /** Label of the button that confirms the action. */
   readonly confirmLabel: string;
   readonly onCommand: () => Promise<unknown>;
+  /** Variant classes of the button that opens the prompt. */
+  readonly class?: string;
   /** Label of the button that opens the prompt. */
   readonly children: ComponentChildren;
 }
 
 /** Button that asks for confirmation before running an irreversible command. */
-export function ConfirmButton({ question, confirmLabel, onCommand, children }: ConfirmButtonProps) {
+export function ConfirmButton({ question, confirmLabel, onCommand, class: className, children }: ConfirmButtonProps) {
   const isConfirming = useSignal(false);
   const container = useRef<HTMLSpanElement>(null);
   const wasConfirming = useRef(false);
@@ -145,7 +153,7 @@ export function ConfirmButton({ question, confirmLabel, onCommand, children }: C
   if (!isConfirming.value)
     return (
       <span ref={container}>
-        <button type="button" onClick={() => (isConfirming.value = true)}>
+        <button type="button" class={className} onClick={() => (isConfirming.value = true)}>
           {children}
         </button>
       </span>
@@ -153,7 +161,7 @@ export function ConfirmButton({ question, confirmLabel, onCommand, children }: C
   return (
     <span ref={container} class="question" role="alertdialog" aria-label={question}>
       {question}{' '}
-      <CommandButton onCommand={() => onCommand().then(() => (isConfirming.value = false))}>
+      <CommandButton class="danger" onCommand={() => onCommand().then(() => (isConfirming.value = false))}>
         {confirmLabel}
       </CommandButton>{' '}
       <button type="button" onClick={ignoreDoubleClick(() => (isConfirming.value = false))}>
@@ -191,11 +199,12 @@ export function CopyButton({ text, what }: { readonly text: string; readonly wha
   return (
     <button
       type="button"
-      class="copy"
+      class="copy ghost small"
       aria-label={`Copy ${what}`}
       title={text}
       onClick={() => void copy(text).then(() => (isCopied.value = true))}
     >
+      {isCopied.value ? <Check /> : <Copy />}
       <span role="status">{isCopied.value ? 'Copied' : 'Copy'}</span>
     </button>
   );
@@ -357,22 +366,35 @@ export function MoreButton({ length, total, step }: MoreButtonProps) {
   );
 }
 
-/** SVG path data for the icons, on a 16 by 16 grid. */
-const ICON_PATHS = {
-  play: 'M4 2l9 6-9 6z',
-  pause: 'M4 2h3v12H4zM9 2h3v12H9z',
-  back: 'M3 2h2v12H3zM13 2L6 8l7 6z',
-  forward: 'M11 2h2v12h-2zM3 2l7 6-7 6z',
-} as const;
+interface FilePickerProps {
+  /** The action, such as "Choose files". */
+  readonly label: string;
+  /** Secondary text, such as the accepted formats. */
+  readonly hint?: string;
+  readonly multiple?: boolean;
+  readonly disabled?: boolean;
+  readonly onFiles: (files: readonly File[]) => void;
+}
 
-/** Decorative icon for a button. The button needs its own accessible label. */
-export function Icon({ shape }: { readonly shape: keyof typeof ICON_PATHS }) {
+/** File input that is displayed as a dashed area. */
+export function FilePicker({ label, hint, onFiles, ...attributes }: FilePickerProps) {
+  const pick = (input: HTMLInputElement): void => {
+    const files = [...(input.files ?? [])];
+    input.value = ''; // Otherwise, choosing the same file again would not fire a change event.
+    if (files.length > 0) onFiles(files);
+  };
   return (
-    <svg class="icon" viewBox="0 0 16 16" width="14" height="14" fill="currentColor" aria-hidden="true">
-      <path d={ICON_PATHS[shape]} />
-    </svg>
+    <label class="file-picker">
+      <b>
+        <Upload /> {label}
+      </b>{' '}
+      {hint}
+      <input type="file" {...attributes} onChange={({ currentTarget }) => pick(currentTarget)} />
+    </label>
   );
 }
+
+const BANNER_TONES = { connecting: 'info', replaced: 'info', lost: 'warn', ended: 'bad' } as const;
 
 interface ConnectionBannerProps {
   readonly of: { readonly state: ReadonlySignal<ConnectionState> };
@@ -385,9 +407,11 @@ export function ConnectionBanner({ of: { state }, hasNetworks = true }: Connecti
   const now = state.value;
   if (now.kind === 'live') return null;
   return (
-    <p class="banner" role="status">
-      {describeState(now)} {now.kind === 'ended' && hasNetworks && <a href={NETWORK_LIST_FRAGMENT}>All networks</a>}
-    </p>
+    <div class="banner">
+      <Callout tone={BANNER_TONES[now.kind]} role="status">
+        {describeState(now)} {now.kind === 'ended' && hasNetworks && <a href={NETWORK_LIST_FRAGMENT}>All networks</a>}
+      </Callout>
+    </div>
   );
 }
 
