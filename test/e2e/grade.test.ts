@@ -298,15 +298,22 @@ test("the grader uses the submission's Makefile to build the configured executab
 
 test('the grader asks for explicit commands instead of deducting points if it cannot determine how to build the node', async () => {
   const source = 'flag("-gossipAddr=");\n';
-  const asked =
-    'add the commands to a grading file, for example programs: { student: "ann", build: make, node: ./node, client: ./client }';
+  const asked = 'add the commands to a grading file, for example programs: { student: "ann"';
   const two = files({ 'a.py': 'add("--gossipAddr")', 'b.py': 'add("--gossipAddr")' });
-  for (const [writeSubmission, reason] of [
-    [files({ 'src/node.c': source }), 'cannot determine how to build the node in src/node.c'],
-    [two, 'found more than one Python file that defines -gossipAddr: a.py, b.py'],
+  for (const [writeSubmission, reason, commands] of [
+    [
+      files({ 'src/node.c': source }),
+      'cannot determine how to build the node in src/node.c',
+      'build: make, node: ./node, client: ./client',
+    ],
+    [two, 'found more than one Python file that defines -gossipAddr: a.py, b.py', 'node: "python3 a.py"'],
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, writeSubmission);
-    expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([`${reason}; ${asked}`, true, false]);
+    expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([
+      `${reason}; ${asked}, ${commands} }`,
+      true,
+      false,
+    ]);
   }
 });
 

@@ -324,8 +324,9 @@ export async function gradeSubmission(
   const copy = directory && overlay ? await copyWithOverlay(directory, overlay, options.scratch) : undefined;
   const source = copy?.directory ?? directory;
   const { hasTimedOut, failure, ...observed } = source
-    ? await buildAndRun({ ...submission, directory: source }, before, options).finally(copy?.remove)
+    ? await buildAndRun({ ...submission, directory: source }, before, options)
     : { ...failedWith(problem), isGraderFailure };
+  await copy?.remove();
   return {
     submission: name,
     fingerprint,

@@ -403,6 +403,16 @@ test('extraction rejects an archive whose declared size exceeds the limit', asyn
   expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^cannot extract bomb\.zip: /) });
 });
 
+test('ExtractionBudget rejects more than 200,000 files, however large the archive is', () => {
+  const archive = join(createFiles('large.zip'), 'large.zip');
+  truncateSync(archive, 2 ** 27);
+  const budget = new ExtractionBudget();
+  budget.allowFor(archive);
+  let files = 0;
+  while (budget.tryConsume('/', '/file', 0)) files++;
+  expect(files).toBe(200_000);
+});
+
 test('ExtractionBudget counts empty files and implied directories toward the size limit', () => {
   const count = (pathOf: (index: number) => string): number => {
     const budget = new ExtractionBudget();

@@ -526,6 +526,11 @@ describe('findRecipe for Python', () => {
     ]);
   });
 
+  test('findRecipe lets the node command choose between Python nodes', () => {
+    const files = { 'a.py': PYTHON_NODE, 'b.py': PYTHON_NODE };
+    expect(recipeFor(files, { node: 'python3 ./b.py' }).node).toMatch(/^python3 b\.py /);
+  });
+
   test('findRecipe installs the dependencies listed in pyproject.toml', () => {
     const project =
       '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';

@@ -7,9 +7,12 @@
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../../scenario/courses/since-2021.js';
 import { noRecipeError, type Recipe } from './recipe.js';
-import { directoryOf, isInside, type Source } from './source-tree.js';
+import { directoryOf, isInside, joinPath, type Source } from './source-tree.js';
 
 const { programs } = COURSE_2018;
+
+/** Matches the path of a candidate that is a single file. A Go candidate is a directory instead. */
+const SOURCE_FILE = /\.(?:py|java|rs|[cm]?[jt]s)$/;
 
 /**
  * Matches string literals, which are captured in group 1, as well as comments, Python docstrings and Go struct tags,
@@ -113,7 +116,14 @@ export function chooseNode<T extends Source>(candidates: readonly T[], what: str
   const node = chooseProgram(candidates, programs.identifyingFlag);
   if (node !== undefined || candidates.length === 0) return node;
   const names = candidates.map(({ path }) => path || 'the top-level directory').join(', ');
-  throw noRecipeError(`found more than one ${what}: ${names}`);
+  const { path } = candidates[0] as T;
+  const command = path.endsWith('.py') ? `python3 ${path}` : `./${joinPath(path, 'Peerster')}`;
+  // Only the Go and Python recipes can be directed by the node command alone.
+  const isSelectable = path.endsWith('.py') || !SOURCE_FILE.test(path);
+  throw noRecipeError(
+    `found more than one ${what}: ${names}`,
+    isSelectable ? `node: ${JSON.stringify(command)}` : undefined,
+  );
 }
 
 /**
@@ -131,8 +141,7 @@ export function chooseClient<T extends Source>(candidates: readonly T[]): T | un
 function chooseProgram<T extends Source>(candidates: readonly T[], flag: string): T | undefined {
   const defining = candidates.filter(({ text }) => definesFlag(text, flag));
   const best = defining.length > 0 ? defining : candidates;
-  // The path of a Go package is already a directory.
-  const homeOf = ({ path }: Source) => (/\.(?:py|java|rs|[cm]?[jt]s)$/.test(path) ? directoryOf(path) : path);
+  const homeOf = ({ path }: Source) => (SOURCE_FILE.test(path) ? directoryOf(path) : path);
   const outermost = best.filter((outer) => best.every((inner) => isInside(inner.path, homeOf(outer))));
   return outermost.length === 1 ? outermost[0] : undefined;
 }

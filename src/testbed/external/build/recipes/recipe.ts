@@ -78,7 +78,12 @@ const MANUAL_COMMANDS_HINT =
 /**
  * Returns the error for a submission that matches no recipe. The submission may still be correct, so the error asks the
  * user to specify the commands.
+ *
+ * @param commands Keys of a grading file that would resolve the problem, for example `node: ./hw2/Peerster`.
  */
-export function noRecipeError(reason: string): PeersterError {
-  return new PeersterError('PROGRAM_FAILED', `${reason}; ${MANUAL_COMMANDS_HINT}`, { unclear: reason });
+export function noRecipeError(reason: string, commands?: string): PeersterError {
+  return new PeersterError('PROGRAM_FAILED', `${reason}; ${MANUAL_COMMANDS_HINT}`, {
+    unclear: reason,
+    ...(commands && { commands }),
+  });
 }

@@ -1,7 +1,7 @@
 // Detects the entry point and the dependencies of nodes written in Python, JavaScript and TypeScript. Dependencies are
 // installed with network access, so their installation must not run any code from the submission or from the packages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
-import { formatShellWord } from '../../../scenario/programs/commands.js';
+import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
 import {
   chooseClient,
   chooseNode,
@@ -45,7 +45,10 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
     tree,
     (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTestFile(path),
   );
-  const node = chooseNode(findScripts(scripts, definesNodeFlags), 'Python file that defines -gossipAddr');
+  const nodes = findScripts(scripts, definesNodeFlags);
+  const named = splitShellWords(options.node ?? '').map((word) => joinPath(...word.split('/')));
+  const node =
+    nodes.find(({ path }) => named.includes(path)) ?? chooseNode(nodes, 'Python file that defines -gossipAddr');
   if (node === undefined) return undefined;
   const client =
     chooseClient(findScripts(scripts, definesClientFlags)) ?? (importsNodeLibrary(node.text) ? node : undefined);
