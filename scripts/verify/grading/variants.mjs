@@ -8,7 +8,7 @@
 //
 // --quick replaces the default networks and checks with the few that matter for each variant.
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -120,13 +120,14 @@ function run(program, args, cwd) {
  */
 async function check({ name, write, grading, problem, flags = [] }) {
   const directory = `${work}/variants/${name}`;
-  const submission = `${directory}/class/ann`;
+  const submission = `${directory}/submission`;
   mkdirSync(submission, { recursive: true });
   write(submission);
   writeFileSync(`${directory}/grading.yaml`, grading);
-  const graded = await run('peerster', ['grade', 'class', '--grading', 'grading.yaml', ...flags], directory);
+  const graded = await run('peerster', ['grade', 'submission', '--grading', 'grading.yaml', ...flags], directory);
   if (graded.status !== 0) return `peerster grade exited with status ${graded.status}:\n${graded.output}`;
-  const { document } = parseHTML(readFileSync(`${directory}/grades/students/ann.html`, 'utf8'));
+  const page = readdirSync(`${directory}/grades/students`).find((file) => file.endsWith('.html'));
+  const { document } = parseHTML(readFileSync(`${directory}/grades/students/${page}`, 'utf8'));
   const commands = new Set([...document.querySelectorAll('pre.command')].map(({ textContent }) => textContent));
   if (problem === undefined)
     return commands.size === 0 && / (\d+) of \1\b/.test(graded.output) ? undefined : `has problems:\n${graded.output}`;
