@@ -10,11 +10,13 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { parseHTML } from 'linkedom';
 import { requirePositiveInteger } from '../../lib/arguments.mjs';
 import { readGoNodeVariants } from '../go-node-variants.mjs';
+import { LAYOUTS } from './submission-layouts.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const FIXTURES = `${root}test/fixtures`;
@@ -60,9 +62,15 @@ const writeGoNode = (flag) => (directory) => {
   writeScript(`${directory}/Peerster`, `./bin/gossip ${flag}`);
 };
 
-function writeGoSources(directory) {
-  cpSync(`${FIXTURES}/go-node`, directory, { recursive: true });
-}
+const writeGoSources = (layout) => (directory) => {
+  const paths = readdirSync(`${FIXTURES}/go-node`, { recursive: true, encoding: 'utf8' });
+  const read = (path) => [path, readFileSync(`${FIXTURES}/go-node/${path}`, 'utf8')];
+  const files = LAYOUTS[layout](Object.fromEntries(paths.filter((path) => path.endsWith('.go')).map(read)));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(`${directory}/${path}`), { recursive: true });
+    writeFileSync(`${directory}/${path}`, text);
+  }
+};
 
 /** @returns {Variant} */
 function httpVariant(fault, workload, problem) {
@@ -84,6 +92,11 @@ const VARIANTS = [
     write: writeGoNode(`-variant=${variant}`),
     grading: `${gradingFile(2018, MESSAGES)}requirements: { O5: 1, O8: 1, B1: 1, I2: 1 }\n`,
   })),
+  ...Object.keys(LAYOUTS).map((layout) => ({
+    name: layout,
+    write: writeGoSources(layout),
+    grading: gradingFile(2018, MESSAGES),
+  })),
   ...[...mutants].map(([, name, requirement]) => ({
     name,
     write: writeGoNode(`-mutant=${name}`),
@@ -91,7 +104,7 @@ const VARIANTS = [
   })),
   {
     name: 'configured-command',
-    write: writeGoSources,
+    write: writeGoSources('plain'),
     flags: ['--node', './Peerster -mutant=peers-with-blanks'],
     ...violates('O8'),
   },
@@ -135,7 +148,9 @@ async function check({ name, write, grading, problem, flags = [] }) {
   let outputs = '';
   for (const command of commands) {
     const { status, output } = await run('sh', ['-c', command], submission);
-    if (status !== 1) return `${command}\nexited with status ${status}:\n${output}`;
+    // Status 3 means that the machine was overloaded. The output must still show the problem.
+    if (status !== 1 && !(status === 3 && problem.test(output)))
+      return `${command}\nexited with status ${status}:\n${output}`;
     outputs += output;
   }
   return problem.test(outputs) ? undefined : `no command reproduces ${problem}:\n${outputs}`;
