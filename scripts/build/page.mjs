@@ -20,7 +20,12 @@ export async function buildPage({ entry, out, stylesheet = 'style.css', define =
   const style = TOKENS_CSS + (await bundle(stylesheet, metafiles));
   const worker = await bundle('network/graph/layout-worker.ts', metafiles);
   const frame = await bundle('strategy-editor/frame.ts', metafiles);
-  const constants = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };
+  const constants = {
+    ...define,
+    DOCS_URL: JSON.stringify(readDocsUrl()),
+    LAYOUT_WORKER: JSON.stringify(worker),
+    STRATEGY_FRAME: JSON.stringify(frame),
+  };
   const script = (await bundle(entry, metafiles, constants)).replaceAll('</script', '<\\/script');
   // The Content Security Policy allows only scripts with these hashes. This prevents script injection through a message
   // or a file name.
@@ -32,6 +37,13 @@ export async function buildPage({ entry, out, stylesheet = 'style.css', define =
     .replace('<!--script-->', () => `<script type="module">${script}</script>`);
   writeFileSync(out, html);
   return metafiles;
+}
+
+/** Returns the target of the header's Docs link, or an empty string if the header should have no such link. */
+function readDocsUrl() {
+  const url = process.env.PEERSTER_DOCS_URL ?? '';
+  if (url === '' || (/^https?:/.test(url) && URL.canParse(url))) return url;
+  throw new Error(`invalid PEERSTER_DOCS_URL value "${url}": must be an http:// or https:// URL`);
 }
 
 async function bundle(entry, metafiles, define = {}) {

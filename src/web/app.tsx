@@ -1,24 +1,27 @@
-// The root component of the web UI. It selects a view from the URL fragment and the kind of backend, and renders the
-// page header.
+// The root component of the web UI. It selects a view from the URL fragment and the kind of backend.
 
 import { type ReadonlySignal, signal, useSignal } from '@preact/signals';
+import { Compass } from 'lucide-preact';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { readAll } from '../../clients/typescript/src/values.js';
 import type { Network } from '../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, describeError, isConnectionError, isPermanentError } from './api/api.js';
-import { LessonList } from './lessons/lesson-card.js';
+import { Header } from './header.js';
+import { LessonList } from './lessons/lesson-list.js';
 import { INTRO_LESSON, lessonNetworkName, openLesson, parseLessonName, randomSeed } from './lessons/lessons.js';
 import { NetworkList } from './network/network-list.js';
 import { NetworkView } from './network/network-view.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
-import { areSidePanelsOpen } from './network/session.js';
 import { NodeView } from './node/node-view.js';
-import { linkTo, type PageRoute, route } from './route.js';
+import { LESSON_LIST_FRAGMENT, linkTo, NETWORK_LIST_FRAGMENT, type PageRoute, route } from './route.js';
 import { wait } from './ui/browser.js';
-import { CommandError, useCommand } from './ui/controls.js';
+import { EmptyState, ErrorState, LoadingState } from './ui/components.js';
+import { useCommand } from './ui/controls.js';
+import { useTitle } from './ui/hooks.js';
+import { asSentence } from './ui/text.js';
 
-/** Root component. Displays a node, a network, a lesson, a replay or the list of networks. */
+/** Root component. Displays a node, a network, a lesson, a replay, or the list of networks or lessons. */
 export function App({ api }: { readonly api: Api }) {
   const server = useServer(api).value;
   const currentRoute = server.kind === 'node' ? { network: undefined, node: undefined, page: undefined } : route.value;
@@ -65,10 +68,32 @@ function Content({
     ) : (
       <LessonView api={api} name={network} />
     );
-  if (server.kind === 'networks' && `#${page}`.startsWith(REPLAY_FRAGMENT))
-    return <ReplayView api={api} fragment={`#${page}`} />;
-  if (server.kind === 'networks') return <NetworkList api={api} networks={server.networks} />;
-  return <ConnectingPlaceholder server={server} />;
+  const fragment = page === undefined ? NETWORK_LIST_FRAGMENT : `#${page}`;
+  if (fragment === LESSON_LIST_FRAGMENT) return <LessonList api={api} />;
+  const isReplay = fragment.startsWith(REPLAY_FRAGMENT);
+  if (!isReplay && fragment !== NETWORK_LIST_FRAGMENT) return <NotFound />;
+  if (server.kind === 'failed')
+    return <ErrorState title="Cannot load the networks">{asSentence(server.reason)}</ErrorState>;
+  if (server.kind !== 'networks') return <LoadingState>Connecting…</LoadingState>;
+  if (isReplay) return <ReplayView api={api} fragment={fragment} />;
+  return <NetworkList api={api} networks={server.networks} failure={server.failure} />;
+}
+
+function NotFound() {
+  useTitle('Page not found');
+  return (
+    <EmptyState
+      icon={Compass}
+      title="Page not found"
+      actions={
+        <a class="button primary" href="#/">
+          Go to the start page
+        </a>
+      }
+    >
+      There is no page at this address. If you followed a link, check that it is complete.
+    </EmptyState>
+  );
 }
 
 /** Creates and displays the network of a lesson. Recreates the network if the server has deleted it. */
@@ -85,27 +110,24 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
       });
     return command.run(create);
   }, [api, command, lesson, seed]);
+  const start = useCallback(async () => (isOpen.value = await open()), [isOpen, open]);
   useEffect(() => {
     if (seed === undefined) location.replace(linkTo(lessonNetworkName(lesson, randomSeed())));
-    else void open().then((isCreated) => (isOpen.value = isCreated));
-  }, [isOpen, lesson, open, seed]);
-  return isOpen.value ? (
-    <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} />
-  ) : (
-    <CommandError of={command} />
-  );
-}
-
-/** Placeholder that is displayed until the first successful response from the server. */
-function ConnectingPlaceholder({ server }: { readonly server: ServerState }) {
-  return server.kind === 'failed' ? (
-    <p class="start failure" role="alert">
-      Cannot load the page: {server.reason}.
-    </p>
-  ) : (
-    <p class="start" role="status">
-      Connecting…
-    </p>
+    else void start();
+  }, [lesson, seed, start]);
+  if (isOpen.value) return <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} />;
+  if (command.error.value === '') return <LoadingState>Starting the lesson…</LoadingState>;
+  return (
+    <ErrorState
+      title="Cannot start the lesson"
+      actions={
+        <button type="button" onClick={() => void start()}>
+          Try again
+        </button>
+      }
+    >
+      {asSentence(command.error.value)}
+    </ErrorState>
   );
 }
 
@@ -115,7 +137,7 @@ const POLL_INTERVAL_MS = 1_000;
 /** The connection state of the backend and, once connected, whether it is a standalone node or a network server. */
 type ServerState =
   | { readonly kind: 'connecting' | 'node' }
-  | { readonly kind: 'networks'; readonly networks: readonly Network[] }
+  | { readonly kind: 'networks'; readonly networks: readonly Network[]; readonly failure?: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
 /**
@@ -137,8 +159,9 @@ function useServer(api: Api): ReadonlySignal<ServerState> {
         const found = await fetchServerState(api, stop.signal);
         if (stop.signal.aborted) return;
         // Keep the current view after a failed poll instead of replacing it with an error page.
-        if (found.kind !== 'failed' || server.value.kind === 'connecting' || server.value.kind === 'failed')
-          server.value = found;
+        const previous = server.value;
+        server.value =
+          found.kind === 'failed' && previous.kind === 'networks' ? { ...previous, failure: found.reason } : found;
         if (found.kind === 'networks' && currentRoute.network !== undefined) return;
         await wait(POLL_INTERVAL_MS);
       }
@@ -156,29 +179,4 @@ async function fetchServerState(api: Api, signal: AbortSignal): Promise<ServerSt
   } catch (error) {
     return { kind: 'failed', reason: `${describeError(error)}${isPermanentError(error) ? '' : '. Retrying'}` };
   }
-}
-
-/** Page header with links to the home page, the lessons and the current network. */
-function Header({ api, currentRoute: { network, node } }: { readonly api: Api; readonly currentRoute: PageRoute }) {
-  const lesson = network === undefined ? undefined : parseLessonName(network)?.lesson;
-  return (
-    <header>
-      <a href="#/">Peerster</a>
-      {api.hasNetworks && <LessonList api={api} current={lesson} />}
-      {network !== undefined && lesson === undefined && (
-        <a class="place" href={linkTo(network)}>
-          {network}
-        </a>
-      )}
-      {network !== undefined && node === undefined && (
-        <button
-          type="button"
-          aria-pressed={areSidePanelsOpen.value}
-          onClick={() => (areSidePanelsOpen.value = !areSidePanelsOpen.value)}
-        >
-          Tools
-        </button>
-      )}
-    </header>
-  );
 }

@@ -12,6 +12,9 @@ export interface PageRoute {
 }
 
 export const NETWORK_LIST_FRAGMENT = '#networks';
+export const LESSON_LIST_FRAGMENT = '#lessons';
+/** URL fragment of the strategy editor. The form `#strategy=…` also encodes a challenge and a strategy. */
+export const STRATEGY_FRAGMENT = '#strategy';
 
 export const route = signal(parseRoute(''));
 

@@ -1,18 +1,13 @@
-// Components for lessons: the caption above the graph, the answer buttons, trial results and the lesson navigation.
+// Components for lessons: the caption above the graph, the answer buttons, trial results and the link to the next lesson.
 
+import { ArrowRight } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
-import { type Api } from '../api/api.js';
 import { linkTo } from '../route.js';
-import { storedSignal } from '../ui/browser.js';
 import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
-import type { Lesson, LessonRunner, TrialResult } from './lesson-runner.js';
+import type { LessonRunner, TrialResult } from './lesson-runner.js';
 import { LESSONS, lessonNetworkName } from './lessons.js';
-
-/** IDs of the lessons that the user has completed, persisted in local storage. */
-const completedLessons = storedSignal('peerster.lessons', (stored): readonly string[] =>
-  Array.isArray(stored) ? stored.filter((id) => typeof id === 'string') : [],
-);
+import { recordProgress } from './progress.js';
 
 /** Displays the caption, answer buttons and trial results for the current step of a lesson. */
 export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
@@ -25,9 +20,8 @@ export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
   // Errors are ignored because the connection banner reports a lost connection.
   useEffect(() => void (isHistoryReady && runner.findAlteredRumors().catch(() => {})), [runner, isHistoryReady]);
   useEffect(() => {
-    if (isFinished && !completedLessons.value.includes(lesson.id))
-      completedLessons.value = [...completedLessons.value, lesson.id];
-  }, [isFinished, lesson]);
+    if (step !== lesson.steps[0]) recordProgress(lesson, isFinished ? 'completed' : 'started');
+  }, [isFinished, lesson, step]);
   return (
     <section class="caption" aria-label={lesson.title}>
       <p role="status">{runner.caption}</p>
@@ -47,25 +41,17 @@ export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
 
 /** Link to the next lesson, displayed when a lesson is complete. */
 function NextLesson({ runner: { lesson, session } }: { readonly runner: LessonRunner }) {
-  // The last lesson is followed by the strategy editor, so there is always a next link.
-  const next = lessonLinks(session.api)[LESSONS.indexOf(lesson) + 1] as LessonLink;
+  // The last lesson is followed by the strategy editor.
+  const next = LESSONS[LESSONS.indexOf(lesson) + 1];
   return (
-    <a class="main" href={next.href}>
-      Next: {next.title}
+    <a
+      class="button primary"
+      href={next === undefined ? session.api.strategyEditorUrl : linkTo(lessonNetworkName(next))}
+    >
+      Next: {next?.title ?? 'Write your own strategy'}
+      <ArrowRight />
     </a>
   );
-}
-
-interface LessonLink {
-  readonly title: string;
-  readonly href: string;
-  readonly lesson?: Lesson;
-}
-
-/** Returns links to all lessons, followed by a link to the strategy editor. */
-function lessonLinks({ strategyEditorUrl }: Api): readonly LessonLink[] {
-  const links = LESSONS.map((lesson) => ({ title: lesson.title, href: linkTo(lessonNetworkName(lesson)), lesson }));
-  return [...links, { title: 'Write your own strategy', href: strategyEditorUrl }];
 }
 
 /** Displays the trials side by side, with the number of nodes reached and packets sent in each. */
@@ -87,32 +73,5 @@ function Results({ results }: { readonly results: readonly TrialResult[] }) {
         </div>
       ))}
     </dl>
-  );
-}
-
-/** Navigation bar with a numbered link to each lesson. */
-export function LessonList({ api, current }: { readonly api: Api; readonly current: Lesson | undefined }) {
-  return (
-    <nav class="lessons" aria-label="Lessons">
-      <span class="quiet">Lessons</span>
-      {lessonLinks(api).map(({ title, href, lesson }, index) => {
-        const isDone = lesson !== undefined && completedLessons.value.includes(lesson.id);
-        return (
-          <a
-            key={title}
-            href={href}
-            title={title}
-            aria-current={lesson !== undefined && lesson === current}
-            class={isDone ? 'done' : ''}
-          >
-            {index + 1}
-            <span class="visually-hidden">
-              : {title}
-              {isDone && ', completed'}
-            </span>
-          </a>
-        );
-      })}
-    </nav>
   );
 }

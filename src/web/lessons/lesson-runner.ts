@@ -17,6 +17,8 @@ export interface Lesson {
   /** Identifier of the lesson, used in network names. */
   readonly id: string;
   readonly title: string;
+  /** One or two sentences that describe the lesson on the Lessons page. */
+  readonly summary: string;
   /** Ratio of network time to real time. Lessons run slowly enough that individual packets are visible. */
   readonly speed: number;
   /** The steps in order. The last step remains on screen when the lesson is complete. */

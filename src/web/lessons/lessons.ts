@@ -11,6 +11,7 @@ import type { Lesson } from './lesson-runner.js';
 export const INTRO_LESSON: Lesson = {
   id: 'hello',
   title: 'Gossip',
+  summary: 'Start a rumor, cut a link, and watch the rumor reach every node without a coordinator.',
   speed: 0.3,
   networkFile: () => `
 nodes: 24
@@ -54,6 +55,7 @@ warmUp: 0
 const randomSpreadLesson: Lesson = {
   id: 'dissemination',
   title: 'Spread a rumor at random',
+  summary: 'Each node flips a coin to decide whether to keep forwarding. How far does a rumor get?',
   speed: 0.3,
   networkFile: () => `
 nodes: 20
@@ -89,6 +91,7 @@ warmUp: 0
 const partitionLesson: Lesson = {
   id: 'cut',
   title: 'Survive a partition',
+  summary: 'Publish a message while the network is split in two, then reconnect the halves.',
   speed: 0.4,
   networkFile: () => `
 nodes: [west1, west2, west3, west4, west5, east1, east2, east3, east4, east5]
@@ -143,6 +146,7 @@ timeline:
 const recoveryLesson: Lesson = {
   id: 'memory',
   title: 'Recover lost data',
+  summary: 'A node crashes and restarts with no data. Find out what happens to its message.',
   speed: 0.4,
   networkFile: () => `
 nodes: [ann, bob, cem, dana, eli, fay, gus, hana]
@@ -183,6 +187,7 @@ workload: { from: ann, once: 500 ms, text: remember me }
 const trafficLesson: Lesson = {
   id: 'traffic',
   title: 'Send fewer packets',
+  summary: 'Compare three anti-entropy intervals, and weigh reliable delivery against traffic.',
   speed: 0.4,
   networkFile: () => trafficFile(0),
   steps: [
@@ -233,6 +238,7 @@ const NAMES = ['ann', 'bob', 'cem', 'dana', 'eli', 'fay', 'gus', 'hana'];
 const lyingNodeLesson: Lesson = {
   id: 'liar',
   title: 'Find the lying node',
+  summary: 'One node corrupts the messages that it forwards. Follow the altered copies to find it.',
   speed: 0.4,
   historyMs: 8_000,
   networkFile: (seed) => `

@@ -1,41 +1,109 @@
+// The list of a server's networks, with the form that creates a network.
+
 import { useSignal } from '@preact/signals';
-import type { Network } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { Pause, Trash2, Waypoints } from 'lucide-preact';
+import { formatCount } from '../../core/format.js';
+import { type Network, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
-import { linkTo } from '../route.js';
+import { LESSON_LIST_FRAGMENT, linkTo } from '../route.js';
+import { Badge, Callout, EmptyState, Page } from '../ui/components.js';
 import { ConfirmButton } from '../ui/controls.js';
+import { useTitle } from '../ui/hooks.js';
 import { NewNetwork } from './new-network.js';
 
+interface NetworkListProps {
+  readonly api: Api;
+  readonly networks: readonly Network[];
+  /** The reason why the list could not be refreshed, if the last attempt failed. */
+  readonly failure: string | undefined;
+}
+
 /** Lists the server's networks and displays a form for creating a new network. */
-export function NetworkList({ api, networks }: { readonly api: Api; readonly networks: readonly Network[] }) {
+export function NetworkList({ api, networks, failure }: NetworkListProps) {
+  useTitle('Networks');
   const deleted = useSignal<readonly string[]>([]);
   const remove = async (network: Network): Promise<void> => {
     await api.networks.deleteNetwork({ network: network.name });
     deleted.value = [...deleted.value, keyOf(network)];
   };
   const present = networks.filter((network) => !deleted.value.includes(keyOf(network)));
+  const place = api.hasSockets ? 'on this server' : 'in this browser tab until you close or reload it';
   return (
-    <div class="start">
-      <h1>Networks</h1>
-      {present.length === 0 && <p>No networks yet. Create one below, and it will start immediately.</p>}
-      <ul class="networks">
-        {present.map((network) => (
-          <li key={keyOf(network)}>
-            <a href={linkTo(network.name)}>{network.name}</a>{' '}
-            <span class="quiet">
-              {network.nodeCount} nodes, {network.linkCount.toLocaleString('en')} links
-            </span>{' '}
-            <ConfirmButton
-              question={`Delete ${network.name} and all its data?`}
-              confirmLabel="Delete"
-              onCommand={() => remove(network)}
+    <Page title="Networks" description={`These networks run ${place}. Open one to send messages and inject faults.`}>
+      {failure !== undefined && (
+        <Callout tone="warn" title="The list may be out of date:" role="status">
+          {failure}.
+        </Callout>
+      )}
+      <div class="network-list">
+        <div class="card">
+          {present.length === 0 ? (
+            <EmptyState
+              icon={Waypoints}
+              title="No networks yet"
+              actions={
+                <a class="button" href={LESSON_LIST_FRAGMENT}>
+                  Browse the lessons
+                </a>
+              }
             >
-              Delete…
-            </ConfirmButton>
-          </li>
-        ))}
-      </ul>
-      <NewNetwork api={api} />
-    </div>
+              Create one from the example under “New network”, or learn the basics first.
+            </EmptyState>
+          ) : (
+            <ul class="networks" aria-label="Networks">
+              {present.map((network) => (
+                <NetworkRow key={keyOf(network)} network={network} onDelete={() => remove(network)} />
+              ))}
+            </ul>
+          )}
+        </div>
+        <NewNetwork api={api} />
+      </div>
+    </Page>
+  );
+}
+
+function NetworkRow({ network, onDelete }: { readonly network: Network; readonly onDelete: () => Promise<void> }) {
+  const { name, nodeCount, linkCount, engine, strategy, failure } = network;
+  const facts = [
+    formatCount(nodeCount, 'node'),
+    formatCount(Number(linkCount), 'link'),
+    NetworkEngine[engine]?.toLowerCase(),
+    strategy,
+  ];
+  return (
+    <li>
+      <div class="network-summary">
+        <a href={linkTo(name)}>
+          <bdi>{name}</bdi>
+        </a>
+        <StatusBadges network={network} />
+        <p class="quiet">{facts.filter(Boolean).join(' · ')}</p>
+        {failure !== '' && <p class="failure">{failure}</p>}
+      </div>
+      <ConfirmButton
+        class="ghost small"
+        question={`Delete ${name} and all its data?`}
+        confirmLabel="Delete"
+        onCommand={onDelete}
+      >
+        <Trash2 />
+        Delete…
+      </ConfirmButton>
+    </li>
+  );
+}
+
+function StatusBadges({ network }: { readonly network: Network }) {
+  const { engine, speed, failure, nodeCount, upNodeCount, activeFaultCount } = network;
+  const isPaused = engine === NetworkEngine.EMULATED && speed === 0;
+  return (
+    <>
+      {isPaused ? <Badge icon={Pause}>Paused</Badge> : <Badge tone="good">Running</Badge>}
+      {failure !== '' && <Badge tone="bad">Action failed</Badge>}
+      {upNodeCount < nodeCount && <Badge tone="warn">{formatCount(nodeCount - upNodeCount, 'node')} down</Badge>}
+      {activeFaultCount > 0 && <Badge tone="warn">{formatCount(activeFaultCount, 'fault')}</Badge>}
+    </>
   );
 }
 

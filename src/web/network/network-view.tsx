@@ -6,7 +6,7 @@ import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from '../api/api.js';
 import { LessonCard } from '../lessons/lesson-card.js';
 import { type Lesson, LessonRunner } from '../lessons/lesson-runner.js';
-import { ConnectionBanner } from '../ui/controls.js';
+import { ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { useAnimationFrame, useTitle } from '../ui/hooks.js';
 import { handleLinkClick, handleNodeClick } from './commands.js';
 import type { GraphClickHandlers } from './graph/graph-overlay.js';
@@ -41,18 +41,15 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useEffect(() => () => session.close(), [session]);
   useTitle(lesson?.title ?? name);
   useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
+  if (!session.isLoaded.value) return <ConnectionPlaceholder of={session.watcher} what="the network" />;
   return (
     <div class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`} key={replacements.value}>
       <ConnectionBanner of={session.watcher} />
-      {session.isLoaded.value && (
-        <>
-          {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
-          <GraphView session={session} handlers={createClickHandlers(session, runner)} />
-          <Legend session={session} />
-          {areSidePanelsOpen.value && <Timeline session={session} />}
-          {areSidePanelsOpen.value && <Panels session={session} />}
-        </>
-      )}
+      {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
+      <GraphView session={session} handlers={createClickHandlers(session, runner)} />
+      <Legend session={session} />
+      {areSidePanelsOpen.value && <Timeline session={session} />}
+      {areSidePanelsOpen.value && <Panels session={session} />}
     </div>
   );
 }

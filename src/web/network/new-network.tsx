@@ -3,19 +3,21 @@
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
+import { Plus, X } from 'lucide-preact';
 import { useRef } from 'preact/hooks';
 import { formatBytes } from '../../core/format.js';
 import { type CreateNetworkRequestSchema, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
+import { Callout, Card } from '../ui/components.js';
 import { FilePicker, useCommand } from '../ui/controls.js';
 import { useFileDrop } from '../ui/hooks.js';
 import { openNetwork } from './session.js';
 
 const DEFAULT_NETWORK_FILE = `nodes: 20
-topology: regular:4     # or ring, line, star, grid, tree:2, small-world:4, complete
-strategy: mongering     # or tree, which uses the shortest paths
+topology: regular:4  # or ring, star, grid, small-world:4
+strategy: mongering  # or tree, which uses shortest paths
 links: { delay: 100-300 ms, loss: 0% }
-engine: emulated        # runs in virtual time; local uses real sockets on the server
+engine: emulated     # or local, which uses real sockets
 `;
 
 /** Number of output lines that the server retains for each node. */
@@ -113,7 +115,7 @@ const draft = signal(DEFAULT_DRAFT);
 
 /** Form that creates a network from typed or uploaded files. Files can be dropped anywhere on the form. */
 export function NewNetwork({ api }: { readonly api: Api }) {
-  const drop = useFileDrop<HTMLElement>((files) => void loadFiles(files));
+  const drop = useFileDrop<HTMLDivElement>((files) => void loadFiles(files));
   const command = useCommand();
   const editor = useRef<HTMLTextAreaElement>(null);
   const { text } = draft.value;
@@ -123,41 +125,42 @@ export function NewNetwork({ api }: { readonly api: Api }) {
     editor.current?.setSelectionRange(offset, offset + 1);
   };
   return (
-    <section ref={drop.ref} class={`new-network ${drop.isOver.value ? 'over' : ''}`} aria-labelledby="new-network">
-      <h2 id="new-network">New network</h2>
-      <form
-        class="fields"
-        onSubmit={(event) => {
-          event.preventDefault();
-          void command.run(() => createNetwork(api, toFileRequest(draft.value)));
-        }}
-      >
-        <FilePicker
-          label="Upload files"
-          hint="A network file and the files it references, or a graph (GraphML, GML or CSV)"
-          multiple
-          onFiles={(files) => void loadFiles(files)}
-        />
-        <label>
-          Network file contents
-          <textarea
-            ref={editor}
-            required
-            rows={8}
-            spellcheck={false}
-            value={text}
-            onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
+    <div ref={drop.ref} class={`new-network ${drop.isOver.value ? 'over' : ''}`}>
+      <Card title="New network" icon={Plus}>
+        <form
+          class="fields"
+          onSubmit={(event) => {
+            event.preventDefault();
+            void command.run(() => createNetwork(api, toFileRequest(draft.value)));
+          }}
+        >
+          <label>
+            Network file contents
+            <textarea
+              ref={editor}
+              required
+              rows={7}
+              spellcheck={false}
+              value={text}
+              onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
+            />
+          </label>
+          <FilePicker
+            label="Upload a network file"
+            hint="Or drop it here with the files it references. A graph in GraphML, GML or CSV also works."
+            multiple
+            onFiles={(files) => void loadFiles(files)}
           />
-        </label>
-        <ReferencedFiles />
-        <button disabled={command.isRunning.value}>Create</button>
-        <FileErrorList
-          error={command.error.value}
-          fileErrors={parseFileErrors(command.error.value)}
-          onSelect={select}
-        />
-      </form>
-    </section>
+          <ReferencedFiles />
+          <button disabled={command.isRunning.value}>Create</button>
+          <FileErrorList
+            error={command.error.value}
+            fileErrors={parseFileErrors(command.error.value)}
+            onSelect={select}
+          />
+        </form>
+      </Card>
+    </div>
   );
 }
 
@@ -183,8 +186,13 @@ function ReferencedFiles() {
       {[...referencedFiles].map(([name, { length }]) => (
         <li key={name}>
           <bdi>{name}</bdi>, {formatBytes(length)}{' '}
-          <button type="button" aria-label={`Remove ${name}`} onClick={() => remove(name)}>
-            ×
+          <button
+            type="button"
+            class="ghost small icon-only"
+            aria-label={`Remove ${name}`}
+            onClick={() => remove(name)}
+          >
+            <X />
           </button>
         </li>
       ))}
@@ -204,19 +212,19 @@ interface FileErrorListProps {
 function FileErrorList({ error, fileErrors, onSelect }: FileErrorListProps) {
   if (error === '') return null;
   return (
-    <div class="failure" role="alert">
+    <Callout tone="bad" role="alert">
       {fileErrors.length === 0 && error}
       <ul>
         {fileErrors.map((fileError) => (
           <li key={`${fileError.line}:${fileError.column} ${fileError.message}`}>
-            <button type="button" onClick={() => onSelect(fileError)}>
+            <button type="button" class="small" onClick={() => onSelect(fileError)}>
               Line {fileError.line}, column {fileError.column}
             </button>{' '}
             {fileError.message}
           </li>
         ))}
       </ul>
-    </div>
+    </Callout>
   );
 }
 

@@ -4,7 +4,6 @@
 import { useSignal } from '@preact/signals';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { RecentCalls } from '../calls/calls.js';
-import { NETWORK_LIST_FRAGMENT } from '../route.js';
 import {
   CommandButton,
   CommandForm,
@@ -30,10 +29,6 @@ import { RumorPanel } from './spread-panel.js';
 export function Panels({ session }: { readonly session: NetworkSession }) {
   return (
     <div class="panels">
-      <p>
-        <a href={NETWORK_LIST_FRAGMENT}>All networks</a> ·{' '}
-        <a href={session.api.strategyEditorUrl}>Write your own strategy</a>
-      </p>
       <SelectionPanel session={session} />
       <MessagePanel session={session} />
       <RumorPanel session={session} />

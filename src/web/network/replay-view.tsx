@@ -6,9 +6,9 @@ import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Replay, ReplaySchema } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api } from '../api/api.js';
-import { NETWORK_LIST_FRAGMENT } from '../route.js';
+import { ErrorState, LoadingState, Page } from '../ui/components.js';
 import { CommandButton, CommandError, CopyButton, useCommand } from '../ui/controls.js';
-import { formatTime } from '../ui/text.js';
+import { asSentence, formatTime } from '../ui/text.js';
 import { decodeReplay, encodeReplay, type ReplayResult, runReplay } from './replay.js';
 import { type NetworkSession, openNetwork } from './session.js';
 
@@ -30,18 +30,19 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
     () => void reading.run(async () => (replay.value = fromBinary(ReplaySchema, await decodeReplay(fragment)))),
     [fragment, reading, replay],
   );
+  if (reading.error.value !== '')
+    return <ErrorState title="Cannot open the replay">{asSentence(reading.error.value)}</ErrorState>;
+  if (replay.value === undefined) return <LoadingState>Reading the link…</LoadingState>;
   return (
-    <section class="start" aria-labelledby="replay">
-      <h1 id="replay">Replay a run</h1>
-      <CommandError of={reading} />
-      {replay.value !== undefined && !isConfirmed.value && (
-        <ReplayConfirmation replay={replay.value} onConfirm={() => (isConfirmed.value = true)} />
-      )}
-      {replay.value !== undefined && isConfirmed.value && <ReplayProgress api={api} replay={replay.value} />}
-      <p>
-        <a href={NETWORK_LIST_FRAGMENT}>All networks</a>
-      </p>
-    </section>
+    <Page title="Replay a run" description="This link contains a recorded run, which the emulator repeats exactly.">
+      <div class="card">
+        {isConfirmed.value ? (
+          <ReplayProgress api={api} replay={replay.value} />
+        ) : (
+          <ReplayConfirmation replay={replay.value} onConfirm={() => (isConfirmed.value = true)} />
+        )}
+      </div>
+    </Page>
   );
 }
 
@@ -52,7 +53,7 @@ function ReplayConfirmation({ replay, onConfirm }: { readonly replay: Replay; re
         This link creates an emulated network on {location.host} and replays {formatTime(fromDuration(replay.endTime))}{' '}
         of a run, including {replay.actions.filter(({ action }) => action.case !== 'settle').length} commands.
       </p>
-      <button type="button" onClick={onConfirm}>
+      <button type="button" class="primary" onClick={onConfirm}>
         Start replay
       </button>
     </>

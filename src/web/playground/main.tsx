@@ -3,8 +3,9 @@
 import { render } from 'preact';
 import type { Api } from '../api/api.js';
 import { App } from '../app.js';
-import { route, trackBrowserState } from '../route.js';
-import { STRATEGY_FRAGMENT, StrategyEditor } from '../strategy-editor/strategy-editor.js';
+import { Header } from '../header.js';
+import { route, STRATEGY_FRAGMENT, trackBrowserState } from '../route.js';
+import { StrategyEditor } from '../strategy-editor/strategy-editor.js';
 import { installTextEscaping } from '../ui/text.js';
 import { createEmulatorApi } from './emulator-api.js';
 
@@ -17,5 +18,13 @@ render(<Playground api={api} />, document.body);
 
 function Playground({ api }: { readonly api: Api }) {
   const fragment = `#${route.value.page}`;
-  return fragment.startsWith(STRATEGY_FRAGMENT) ? <StrategyEditor fragment={fragment} /> : <App api={api} />;
+  if (!fragment.startsWith(STRATEGY_FRAGMENT)) return <App api={api} />;
+  // If a server served the playground, the header leads back to that server's networks.
+  const isServed = document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content !== '';
+  return (
+    <>
+      <Header api={api} currentRoute={route.value} home={isServed ? './' : ''} />
+      <StrategyEditor fragment={fragment} />
+    </>
+  );
 }

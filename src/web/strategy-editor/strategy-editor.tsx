@@ -8,15 +8,13 @@ import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import { formatValue } from '../../testbed/report/format.js';
 import { decodeReplay, encodeReplay } from '../network/replay.js';
 import { CHART_MARGIN, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
+import { STRATEGY_FRAGMENT } from '../route.js';
 import { createScale } from '../ui/chart.js';
 import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
 import { useTitle } from '../ui/hooks.js';
 import { CHALLENGES, type Challenge, packetsPerMessage } from './challenges.js';
 import type { EvaluationMessage, StrategyEvaluation } from './evaluate.js';
 import { evaluateInSandbox } from './sandbox.js';
-
-/** URL fragment of the strategy editor. The form `#strategy=…` also encodes a challenge and a strategy. */
-export const STRATEGY_FRAGMENT = '#strategy';
 
 /** The initial strategy in the editor. It forwards each rumor to one neighbor and does not reach every node. */
 const DEFAULT_STRATEGY = `export default (node) => ({
@@ -30,52 +28,45 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
   useTitle('Strategy editor');
   const { isShared, challengeIndex, source, outcome, field, run } = useStrategy(fragment);
   return (
-    <>
-      <header>
-        <a href={document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content === '' ? '#/' : './'}>
-          Peerster
-        </a>
-      </header>
-      <main class="strategy">
-        <div onInput={() => (outcome.value = undefined)}>
-          <h1>Strategy editor</h1>
-          <p>
-            The network has 25 nodes with four neighbors each. This strategy runs on every node and decides where to
-            forward each message.{' '}
-            {isShared
-              ? 'The code was loaded from a shared link. It runs only in this page, and only after you click Run.'
-              : 'Edit the code, then click Run.'}
-          </p>
-          <CommandForm class="fields" label="Run" onCommand={run}>
-            <label>
-              Goal
-              <select
-                value={CHALLENGES[challengeIndex.value]?.title}
-                onChange={({ currentTarget }) => (challengeIndex.value = currentTarget.selectedIndex)}
-              >
-                {CHALLENGES.map(({ title }) => (
-                  <option key={title}>{title}</option>
-                ))}
-              </select>
-            </label>
-            <CodeField source={source} field={field} />
-          </CommandForm>
-          <Details title="API reference">
-            <dl>
-              {Object.entries(API_REFERENCE).map(([signature, meaning]) => [
-                <dt key={signature}>{signature}</dt>,
-                <dd key={meaning}>{meaning}</dd>,
-              ])}
-            </dl>
-          </Details>
-        </div>
-        <section aria-live="polite">
-          {outcome.value && (
-            <ResultView outcome={outcome.value} next={<NextGoal challengeIndex={challengeIndex} run={run} />} />
-          )}
-        </section>
-      </main>
-    </>
+    <main class="strategy">
+      <div onInput={() => (outcome.value = undefined)}>
+        <h1>Strategy editor</h1>
+        <p>
+          The network has 25 nodes with four neighbors each. This strategy runs on every node and decides where to
+          forward each message.{' '}
+          {isShared
+            ? 'The code was loaded from a shared link. It runs only in this page, and only after you click Run.'
+            : 'Edit the code, then click Run.'}
+        </p>
+        <CommandForm class="fields" label="Run" onCommand={run}>
+          <label>
+            Goal
+            <select
+              value={CHALLENGES[challengeIndex.value]?.title}
+              onChange={({ currentTarget }) => (challengeIndex.value = currentTarget.selectedIndex)}
+            >
+              {CHALLENGES.map(({ title }) => (
+                <option key={title}>{title}</option>
+              ))}
+            </select>
+          </label>
+          <CodeField source={source} field={field} />
+        </CommandForm>
+        <Details title="API reference">
+          <dl>
+            {Object.entries(API_REFERENCE).map(([signature, meaning]) => [
+              <dt key={signature}>{signature}</dt>,
+              <dd key={meaning}>{meaning}</dd>,
+            ])}
+          </dl>
+        </Details>
+      </div>
+      <section aria-live="polite">
+        {outcome.value && (
+          <ResultView outcome={outcome.value} next={<NextGoal challengeIndex={challengeIndex} run={run} />} />
+        )}
+      </section>
+    </main>
   );
 }
 

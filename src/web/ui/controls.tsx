@@ -7,7 +7,8 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { type ConnectionState, describeError } from '../api/api.js';
 import { NETWORK_LIST_FRAGMENT } from '../route.js';
-import { Callout } from './components.js';
+import { Callout, ErrorState, LoadingState } from './components.js';
+import { asSentence } from './text.js';
 
 /** The state of an asynchronous user action. */
 interface Command {
@@ -412,6 +413,27 @@ export function ConnectionBanner({ of: { state }, hasNetworks = true }: Connecti
         {describeState(now)} {now.kind === 'ended' && hasNetworks && <a href={NETWORK_LIST_FRAGMENT}>All networks</a>}
       </Callout>
     </div>
+  );
+}
+
+interface ConnectionPlaceholderProps extends ConnectionBannerProps {
+  /** The subject of the view, such as "the network". */
+  readonly what: string;
+}
+
+/** Loading or error state of a view that has not received any data yet. */
+export function ConnectionPlaceholder({ of: { state }, what, hasNetworks = true }: ConnectionPlaceholderProps) {
+  const now = state.value;
+  if (now.kind !== 'lost' && now.kind !== 'ended') return <LoadingState>Loading {what}…</LoadingState>;
+  const link = hasNetworks ? (
+    <a class="button" href={NETWORK_LIST_FRAGMENT}>
+      Show the networks
+    </a>
+  ) : undefined;
+  return (
+    <ErrorState title={`Cannot load ${what}`} actions={link}>
+      {asSentence(now.reason)} {now.kind === 'lost' && 'Retrying…'}
+    </ErrorState>
   );
 }
 

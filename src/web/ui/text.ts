@@ -53,6 +53,11 @@ function formatVirtual(date: Date): string {
   return formatTime(date.getTime() - VIRTUAL_EPOCH_MS);
 }
 
+/** Capitalizes an error message and ends it with a period, so that it can be displayed on its own. */
+export function asSentence(message: string): string {
+  return message.replace(/^[a-z]/, (letter) => letter.toUpperCase()).replace(/(?<![.?!])$/, '.');
+}
+
 /** Truncates a string to `maxLength` code points and appends an ellipsis if anything was removed. */
 export function truncate(text: string, maxLength: number): string {
   const characters = Array.from(text.slice(0, 2 * maxLength + 2)); // A code point occupies at most two UTF-16 code units.

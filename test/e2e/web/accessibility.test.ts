@@ -44,7 +44,7 @@ async function violationsOf(page: Page): Promise<readonly string[]> {
   return found;
 }
 
-test('the start page, network list, network view and node view pass the axe accessibility checks', async ({
+test('the start page, lesson list, not-found page, network list, network view and node view pass the axe accessibility checks', async ({
   page,
   server,
 }) => {
@@ -52,7 +52,13 @@ test('the start page, network list, network view and node view pass the axe acce
   await page.evaluate(AXE);
   await page.getByText('Each node knows only its neighbors').waitFor();
   expect(await violationsOf(page)).toEqual([]);
-  await page.getByRole('link', { name: 'All networks' }).click();
+  await page.getByRole('link', { name: 'All lessons' }).click();
+  await page.getByRole('heading', { name: 'Lessons' }).waitFor();
+  expect(await violationsOf(page)).toEqual([]);
+  await page.evaluate(() => (location.hash = '#nowhere'));
+  await page.getByText('Page not found').waitFor();
+  expect(await violationsOf(page)).toEqual([]);
+  await page.getByRole('link', { name: 'Network', exact: true }).click();
   await page.getByRole('button', { name: 'Create' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
 

@@ -76,7 +76,7 @@ test('the web UI creates networks from CSV or YAML, links errors to their line a
   await question.waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Delete…' }).click();
   await question.getByRole('button', { name: 'Delete' }).click();
-  await page.getByText('No networks yet.').waitFor();
+  await page.getByText('No networks yet').waitFor();
   await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net1' });
   // The new network appears even though a network with this name was deleted.
   await page.getByRole('link', { name: 'net1' }).waitFor();

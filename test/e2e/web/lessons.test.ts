@@ -80,7 +80,8 @@ test("an interactive lesson shows the result of each of the user's guesses and k
   await page.getByRole('link', { name: 'Next: Recover lost data' }).click();
   await page.getByText('ann publishes one message').waitFor();
   await page.reload();
-  const lessons = page.getByRole('navigation', { name: 'Lessons' });
-  await lessons.getByRole('link', { name: 'Survive a partition, completed' }).waitFor();
-  expect(await lessons.getByRole('link', { name: ', completed' }).count()).toBe(1);
+  await page.getByRole('link', { name: 'All lessons' }).click();
+  await page.getByText(/^1 of \d+ lessons completed/).waitFor();
+  const completed = page.getByRole('listitem').filter({ has: page.getByText('Completed', { exact: true }) });
+  expect(await completed.getByRole('link').allTextContents()).toEqual(['Survive a partition']);
 });

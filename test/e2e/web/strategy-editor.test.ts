@@ -20,14 +20,13 @@ async function runStrategy(page: Page, strategy: string, result: string): Promis
   await page.getByRole('heading', { name: result }).waitFor();
 }
 
-test('a user can run a custom strategy in four steps from the start page, and a link to the strategy loads its code without running it', async ({
+test('a user can run a custom strategy in three steps from the start page, and a link to the strategy loads its code without running it', async ({
   server,
   pages,
 }) => {
   const page = await pages.open({ hasTools: false });
   await page.goto(server.url);
-  await page.getByRole('button', { name: 'Tools' }).click();
-  await page.getByRole('link', { name: 'Write your own strategy', exact: true }).click();
+  await page.getByRole('link', { name: 'Strategy editor' }).click();
   await runStrategy(page, FLOOD, 'Goal reached');
   expect(
     await page
