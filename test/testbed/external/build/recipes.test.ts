@@ -55,6 +55,23 @@ describe('findRecipe for Go', requires('go'), () => {
     expect(() => recipeFor(client)).toThrow('cannot find a main package');
   });
 
+  test.each([
+    'const period = "rtimer"\nflag.Int(period, 0, "")',
+    'flag.Int(\n"rtimer",\n0,\n"",\n)',
+    'flag.IntVar(\n&period, `rtimer`, 0, "")',
+    'intFlag("rtimer", 0)',
+    '&cli.IntFlag{Name: "rtimer"}',
+  ])('findRecipe passes an optional flag that is defined by %j', (definition) => {
+    const { node } = recipeFor({ 'main.go': goFile('main', ['flag'], `${GO_NODE}\n${definition}`) });
+    expect(node).toBe(`./Peerster ${NODE_FLAGS} -rtimer={rtimer}`);
+  });
+
+  test("findRecipe does not pass a helper program's flags to the node", () => {
+    const helper = goFile('main', ['flag'], 'func main() { flag.Int("rtimer", 0, "") }');
+    const { node } = recipeFor({ 'main.go': goFile('main', ['flag'], GO_NODE), 'bench/main.go': helper });
+    expect(node).toBe(`./Peerster ${NODE_FLAGS}`);
+  });
+
   test('findRecipe does not pass a flag whose definition is commented out', () => {
     const main = goFile(
       'main',
@@ -693,6 +710,32 @@ describe('findRecipe for JavaScript and TypeScript', () => {
       build: ['node_modules/.bin/tsc'],
       node: `node dist/main.js ${twoDashes(NODE_FLAGS)}`,
     });
+  });
+});
+
+describe('findRecipe for unusual source code', () => {
+  const CARGO = { 'Cargo.toml': '[package]\nname = "a"' };
+  const FLAGS = 'add("--gossipAddr"); add("--UIPort")';
+  const GUARD = '\nif __name__ == "__main__": main()';
+
+  test.each([
+    ['a regular expression', { 'main.js': `s.replace(/\\/*$/, "");\n${FLAGS}; add("--rtimer")` }],
+    ['parseArgs', { 'main.js': `${FLAGS}; parseArgs({ options: { rtimer: { type: 'string' } } })` }],
+    ['a floor division', { 'main.py': 'add("--gossipAddr"); add("--rtimer")\nx = 4 // 2; add("--UIPort")' }],
+    ['lifetimes', { ...CARGO, 'src/main.rs': `${FLAGS}\nfn f<'a>() { add("--rtimer") as &'a str }` }],
+    ['a clap field', { ...CARGO, 'src/main.rs': `${FLAGS}\n#[arg(long, default_value_t = 0)]\npub rtimer: u64` }],
+    ['an unterminated literal', { 'main.js': `${FLAGS}; add("--rtimer")\n"${'\\"'.repeat(200_000)}` }],
+  ])('findRecipe finds all flags in a node with %s', (_, files) => {
+    expect(recipeFor(files).node).toMatch(/--UIPort=.* --rtimer=/);
+  });
+
+  test.each([
+    'Popen([path(), "--UIPort", str(port), "--gossipAddr", address])',
+    'command = [sys.executable, "node/main.py", "--gossipAddr", address]',
+    'add_argument("--rtimer")',
+  ])('findRecipe ignores a helper script that contains %s', (code) => {
+    const { node } = recipeFor({ 'node/main.py': `${FLAGS}${GUARD}`, 'run.py': `${code}${GUARD}` });
+    expect(node).toBe(`python3 main.py ${twoDashes(NODE_FLAGS)}`);
   });
 });
 

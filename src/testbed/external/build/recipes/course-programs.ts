@@ -16,10 +16,11 @@ const SOURCE_FILE = /\.(?:py|java|rs|[cm]?[jt]s)$/;
 
 /**
  * Matches string literals, which are captured in group 1, as well as comments, Python docstrings and Go struct tags,
- * which are not captured. A `#` starts a comment unless it starts a Rust attribute, a shebang or a C macro.
+ * which are not captured. A `#` starts a comment unless it starts a Rust attribute, a shebang or a C macro. An
+ * escaped character starts nothing, which also keeps the time linear for an unterminated literal. `&'a` is a lifetime.
  */
 export const STRING_OR_COMMENT_PATTERN =
-  /`(?:json|xml|yaml):[^`]*`|"""[^]*?"""|'{3}[^]*?'{3}|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)|\/\/.*|\/\*[^]*?(?:\*\/|(?![^]))|(?<![.\w"])#(?![[!]|define\b).*/gm;
+  /`(?:json|xml|yaml):[^`]*`|"""[^]*?"""|'{3}[^]*?'{3}|(?<!\\)("(?:[^"\\\n]|\\.)*"|(?<![&<])'(?:[^'\\\n]|\\.)*'|`[^`]*`)|(?<!\\)\/\/.*|(?<!\\)\/\*[^]*?(?:\*\/|(?![^]))|(?<![.\w"])#(?![[!]|define\b).*/gm;
 
 /** Matches a string literal that consists of one flag, such as `"msg"`, `"-msg="` or `"-m, --msg <text>"`. */
 const FLAG_LITERAL = /^.(?:-\w, ?)?-{0,2}\w+(?:=(?:%\w+)?| [<[][\w:.]+[>\]])?.$/;
@@ -31,7 +32,11 @@ const FLAG_LITERAL = /^.(?:-\w, ?)?-{0,2}\w+(?:=(?:%\w+)?| [<[][\w:.]+[>\]])?.$/
 const BEFORE_TEXT_LITERAL =
   /(?:(?:help|usage|description|default|metavar)\s*[:=(]\s*|(?:print\w*|\b(?:log|fatal|panic|error|warn|debug|info)(?:f|ln)?)!?\([^()]*|\.(?:Bool|Duration|Float|Int|String|Uint|Var)\w*\([^()"]*"\w{2,}"[^()]*)$/i;
 
-/** Number of characters before a literal that are matched against `BEFORE_TEXT_LITERAL`. */
+/** Matches the code before a literal that is an argument for another program, as in a script that starts nodes. */
+const BEFORE_COMMAND_ARGUMENT =
+  /(?:\b(?:Popen|subprocess\.\w+|exec\.Command\w*|spawn|ProcessBuilder)\(|\[\s*(?:sys\.executable|["']python3?["'])\s*,)(?:[^()\]]|\([^()]*\))*$/;
+
+/** Number of characters before a literal that are inspected to classify it. */
 const CONTEXT_CHARS = 200;
 
 /** Removes the comments from source code, and empties the string literals that merely mention a flag. */
@@ -40,7 +45,8 @@ function removeMentions(text: string, name: string): string {
   return text.replace(STRING_OR_COMMENT_PATTERN, (_, literal: string | undefined, at: number) => {
     if (!literal?.includes(name)) return literal ?? '';
     const before = text.slice(Math.max(0, at - CONTEXT_CHARS), at);
-    return FLAG_LITERAL.test(literal) && !BEFORE_TEXT_LITERAL.test(before) ? literal : '""';
+    const isMention = !FLAG_LITERAL.test(literal) || BEFORE_TEXT_LITERAL.test(before);
+    return isMention || BEFORE_COMMAND_ARGUMENT.test(before) ? '""' : literal.replaceAll('`', '"');
   });
 }
 
@@ -176,11 +182,9 @@ function flagsOf(texts: readonly string[]): readonly string[] {
   const optional = Object.entries(programs.optionalFlags).filter(([name]) =>
     isInAnySource((text) => definesFlag(text, name)),
   );
-  return [
-    ...(isInAnySource((text) => findFlag(text, 'UIPort') !== undefined) ? [ui] : []),
-    ...Object.values(required),
-    ...optional.map(([, flag]) => flag),
-  ];
+  // Any quoted UIPort counts. A node that rejects the flag says so, but a node that lacks it just seems unresponsive.
+  const hasUi = isInAnySource((text) => /["'`]-{0,2}UIPort["'`]/.test(text) || findFlag(text, 'UIPort') !== undefined);
+  return [...(hasUi ? [ui] : []), ...Object.values(required), ...optional.map(([, flag]) => flag)];
 }
 
 /**
@@ -208,12 +212,20 @@ function withDashes(flags: readonly string[], text: string, dashes: string): str
 function definesFlag(text: string, name: string): boolean {
   const forms = [
     String.raw`["']--?${name}["'= ]|long\s*=\s*"${name}"`,
-    String.raw`\.(?:\w+\(&[\w.]+,\s*|(?:addOption|DEFINE|Flag|Func|option)\w*\()"${name}"\s*,`,
+    String.raw`\.(?:\w+\(\s*&[\w.]+,|(?:addOption|DEFINE|Flag|Func|option)\w*\()\s*"${name}"\s*,`,
+    // A helper such as intFlag("name"), a urfave/cli struct, the options of parseArgs, and clap's two styles.
+    String.raw`(?:[a-z](?:Flag|Arg)|\.long)\(\s*["']${name}["']|Flag\{\s*Name:\s*"${name}"`,
+    String.raw`\b${name}["']?:\s*\{\s*type:\s*["'](?:string|boolean)["']`,
+    String.raw`[(,]\s*long\s*(?:,[^\]]{0,200}|\))\]\s*(?:pub\s+)?${name}:`,
     // Exclude log fields such as slog.Int("name", 1), which have no third argument for a help text.
-    String.raw`\.(?:Bool|Duration|Float|Int|String|Uint)\w*\("${name}"\s*,(?!(?:"[^"]*"|\([^()]*\)|[^"(),])*\))`,
+    String.raw`\.(?:Bool|Duration|Float|Int|String|Uint)\w*\(\s*"${name}"\s*,(?!(?:"[^"]*"|\([^()]*\)|[^"(),])*\))`,
     String.raw`\{\s*"${name}",[^,]+,[^,]+,`,
   ];
-  return new RegExp(forms.join('|')).test(removeMentions(text, name));
+  const code = removeMentions(text, name);
+  // Substitute the name for a constant that holds it.
+  const constant = new RegExp(String.raw`\b(\w+)(?: string)?\s*=\s*"${name}"`).exec(code)?.[1];
+  const inlined = constant ? code.replaceAll(new RegExp(String.raw`\b${constant}(?=,)`, 'g'), `"${name}"`) : code;
+  return new RegExp(forms.join('|')).test(inlined);
 }
 
 /** Returns a human-readable description of where the node and the client were found, for use in `Recipe.steps`. */

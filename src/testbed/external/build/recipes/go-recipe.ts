@@ -87,7 +87,7 @@ export function findGoRecipe(tree: SourceTree, options: RecipeOptions): Recipe |
       }),
       ...Object.keys(script).map((path) => `chmod +x ${path}`),
     ],
-    ...nodeCommand(`./${startPath}`, [node, ...packages]),
+    ...nodeCommand(`./${startPath}`, [node, ...packages.filter(({ isMain }) => !isMain)]),
     client: client === undefined ? undefined : `${formatShellWord(`./${clientPath}`)} ${clientFlags(client.text)}`,
   };
 }

@@ -32,6 +32,8 @@ import {
  */
 const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
 
+const MAIN_GUARD = /__name__\s*==/;
+
 /** Files in which Python projects declare their dependencies. */
 const DEPENDENCY_FILES = ['requirements.txt', 'pyproject.toml'];
 
@@ -59,13 +61,17 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
     inside === undefined ? [node] : [node, inside],
     options,
   );
+  // A script that nothing imports is a separate program, so the node does not accept its flags.
+  const modules = scripts.filter(
+    ({ path, text }) => !MAIN_GUARD.test(text) || scripts.some((other) => imports(other.text, path)),
+  );
   const start = (source: Source): string => startCommand(tree, python, source, directory);
   return {
     directory,
     steps: [describePrograms('Python', node, inside), ...steps],
     ...packages,
     build: [],
-    ...nodeCommand(start(node), [node, ...scripts], '--'),
+    ...nodeCommand(start(node), [node, ...modules], '--'),
     client: inside === undefined ? undefined : `${start(inside)} ${clientFlags(inside.text, '--')}`,
   };
 }
@@ -120,7 +126,7 @@ export function planPythonInstall(
  */
 function findScripts(scripts: readonly Source[], hasFlags: (text: string) => boolean): readonly Source[] {
   const found = scripts.filter(({ text }) => hasFlags(text));
-  const withMainGuard = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
+  const withMainGuard = found.filter(({ path, text }) => MAIN_GUARD.test(text) || nameOf(path) === '__main__.py');
   const users = scripts.filter(
     ({ text }) => !definesNodeFlags(text) && !definesClientFlags(text) && found.some(({ path }) => imports(text, path)),
   );
