@@ -232,7 +232,7 @@ export class HttpInstance extends SupervisedInstance {
       const reason =
         crash === undefined
           ? (((error as Error).cause ?? error) as Error).message
-          : `the handler crashed: ${crash.summary}`;
+          : `the handler crashed: ${escapeInvisible(crash.summary)}`;
       unsuccessful.set(described, `got no response${signal.aborted ? ` within ${timeout / 1_000} s` : `: ${reason}`}`);
     }
     throw await this.createError(described, signal.aborted);

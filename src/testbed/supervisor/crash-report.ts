@@ -69,8 +69,8 @@ const RUST: CrashFormat = {
 
 const JVM: CrashFormat = {
   // The innermost cause starts a report of its own, so that it takes precedence over the exceptions that wrap it.
-  start: /^(Exception in thread ".*"|Caused by:) [\w$]+\./,
-  findCause: (lines) => findLine(lines, /^(?:Exception in thread ".*?"|Caused by:) (?:[\w$]+\.)+(.*)/),
+  start: /^(Exception in thread ".*" [\w$]|Caused by: [\w$]+\.)/,
+  findCause: (lines) => findLine(lines, /^(?:Exception in thread ".*?"|Caused by:) (?:[\w$]+\.)*(.*)/),
   frame: /^\s+at .*\((\S+):(\d+)\)/,
   library: /\n\s+at (\S+\/)?(javax?|jdk|sun|kotlinx?|scala|clojure|com\.(sun|google|fasterxml)|io\.netty|org\.json)\./,
 };

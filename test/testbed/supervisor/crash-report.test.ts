@@ -127,6 +127,11 @@ Node.js v20.20.2`,
     "TypeError: Cannot read properties of null (reading 'b') at b.mjs:2",
   ],
   [
+    'a JVM exception without a package',
+    'Exception in thread "main" BadPacket: too short\n\tat Main.read(Main.java:3)',
+    'BadPacket: too short at Main.java:3',
+  ],
+  [
     'a thrown JavaScript string',
     `
 /work/c.js:1
