@@ -319,10 +319,9 @@ export async function gradeSubmission(
   options: GraderOptions,
 ): Promise<SubmissionResult> {
   const startedAt = performance.now();
-  const { name, directory, problem = '', isGraderFailure = false } = submission;
-  const { overlay } = options.grading;
+  const [{ name, directory }, { overlay }] = [submission, options.grading];
   const copy = directory && overlay ? await copyWithOverlay(directory, overlay, options.scratch) : undefined;
-  const source = copy?.directory ?? directory;
+  const { directory: source, problem = '', isGraderFailure = false } = copy ?? submission;
   const { hasTimedOut, failure, ...observed } = source
     ? await buildAndRun({ ...submission, directory: source }, before, options)
     : { ...failedWith(problem), isGraderFailure };
@@ -332,7 +331,7 @@ export async function gradeSubmission(
     fingerprint,
     ...observed,
     failure: source === undefined ? failure : failure?.replaceAll(source, 'the submission'),
-    ...(copy && { overlayRoot: copy.root }),
+    ...(copy?.root !== undefined && { overlayRoot: copy.root }),
     ...(hasTimedOut && { isTimedOut: hasTimedOut }),
     seconds: (performance.now() - startedAt) / 1_000,
   };
@@ -370,9 +369,9 @@ function checkClient(program: ExternalProgram, { networks }: GradingConfig, dire
   throw new PeersterError('PROGRAM_FAILED', unclear, { unclear, commands });
 }
 
-/** Matches the errors of flag parsers for a flag that every node or client has, which mean that detection was wrong. */
-const REJECTED_FLAG =
-  /(?:not defined|unrecognized \w+|unknown \w+|unexpected argument|no such option)\W+-(?:gossipAddr|UIPort|msg)\b/i;
+/** Matches the errors of flag parsers for a node flag or a basic client flag, which mean that detection was wrong. */
+export const REJECTED_FLAG =
+  /(?:not defined|(?:unrecognized|unknown|unexpected|invalid|no such) (?:flag|option|argument)s?|shorthand flag: '.' in|arguments are required)\W+(?:gossipAddr|UIPort|msg|name|peers|rtimer|antiEntropy|simple)\b/i;
 
 async function buildAndRun(
   submission: Submission,
@@ -393,7 +392,7 @@ async function buildAndRun(
     checkClient(program, grading, submission.directory ?? '');
     const observed = await runWorkerProcess(createJob(grading, first?.program ?? program, before), options);
     const failures = observed.networks.flatMap(({ runs }) => runs.flatMap(({ result }) => result.failures));
-    const [rejection] = REJECTED_FLAG.exec([observed.failure, ...failures].join('\n')) ?? [];
+    const [rejection] = REJECTED_FLAG.exec([observed.failure, failures, observed.conformance?.failures].join()) ?? [];
     if (rejection !== undefined && given.node === '')
       throw new PeersterError('PROGRAM_FAILED', rejection, {
         unclear: `a detected program rejected its flags (${rejection})`,
@@ -411,13 +410,11 @@ async function buildAndRun(
     signal.throwIfAborted();
     if (fault !== undefined && isProgramError && error.metadata['silent'] !== undefined)
       Object.assign(outage, { fault, until: performance.now() + OUTAGE_BACKOFF_MS });
-    const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
+    const origin =
+      given.node !== '' || given.client !== undefined || given.build.length > 0 ? 'configured' : 'detected';
     const details: PeersterError['metadata'] = fault === undefined && isProgramError ? error.metadata : {};
     const { step, timedOut, missing = formatMissingCommandsHint(submission, grading, details) } = details;
-    const explanation =
-      step === 'build'
-        ? `the ${hasCommands ? 'configured' : 'detected'} commands do not work for this submission: `
-        : '';
+    const explanation = step === 'build' ? `the ${origin} commands do not work for this submission: ` : '';
     // Allow one retry after a timeout, because a busy machine builds slowly.
     const isPermanent = before !== undefined || timedOut === undefined;
     if (missing !== undefined)

@@ -35,10 +35,8 @@ export function readOverlay(directory: string): Overlay {
       `the files take more than ${MAX_OVERLAY_BYTES / 2 ** 20} MiB; keep only those that must be replaced`,
     );
   const options = { cwd: directory, sync: true, gzip: true, follow: true, portable: true, noMtime: true } as const;
-  const archive = create(
-    options,
-    entries.map(({ path }) => `./${path}`),
-  ).read() as Buffer;
+  const paths = entries.map(({ path }) => `./${path}`);
+  const archive = create(options, paths).read() as Buffer;
   return {
     files: entries.map(({ path, stats }) => ({
       path,
@@ -52,21 +50,26 @@ export function readOverlay(directory: string): Overlay {
 /**
  * Copies a submission into `scratch` and writes the overlay into the copy, without following the submission's symbolic
  * links. Returns the copy's directory, the project root within it, and a function that deletes the copy.
+ * A failure is returned as a problem, so that one submission cannot stop the grading of the class.
  */
 export async function copyWithOverlay(submission: string, { files }: Overlay, scratch: string) {
   const directory = await mkdtemp(join(scratch, 'overlay-'));
   const remove = () => removeDirectory(directory);
   try {
     await copyDirectory(submission, directory);
-    const root = findProjectRoot(readSourceTree(directory));
+    const tree = readSourceTree(directory);
+    const root = findProjectRoot(tree);
     for (const { path, content, mode } of files) {
-      await writeFiles(directory, { [join(root, path)]: content });
-      await chmod(join(directory, root, path), mode | 0o600);
+      const file = join(root, path);
+      const twin = tree.paths.find((each) => each !== file && each.toLowerCase() === file.toLowerCase());
+      if (twin !== undefined) throw new Error(`${twin} differs from ${file} only in case; rename or delete it`);
+      await writeFiles(directory, { [file]: content });
+      await chmod(join(directory, file), mode | 0o600);
     }
     return { directory, root, remove };
   } catch (error) {
-    await remove();
-    throw error;
+    const problem = `cannot apply the overlay: ${(error as Error).message}`;
+    return { directory: undefined, problem, isGraderFailure: true, remove };
   }
 }
 

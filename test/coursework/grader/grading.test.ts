@@ -9,6 +9,7 @@ import {
   GradingQueue,
   mergeObservations,
   type QueuedSubmission,
+  REJECTED_FLAG,
 } from '../../../src/coursework/grader/grading-queue.js';
 import { hashGradingInputs, ResultStore } from '../../../src/coursework/grader/result-store.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
@@ -203,4 +204,16 @@ test('mergeObservations replaces the results of networks that were run again and
     networks: [network('ring', 'FAIL'), network('star', 'PASS')],
     conformance,
   });
+});
+
+test.each([
+  ['flag provided but not defined: -rtimer', true],
+  ['main.py: error: unrecognized arguments: -antiEntropy=1', true],
+  ['main.py: error: the following arguments are required: --rtimer', true],
+  ["unknown shorthand flag: 'U' in -UIPort=1", true],
+  ['Unknown argument: gossipAddr', true],
+  ['flag provided but not defined: -dest', false],
+  ['panic: unknown peer: name', false],
+])('REJECTED_FLAG classifies %j as a detection failure: %s', (output, isRejection) => {
+  expect(REJECTED_FLAG.test(output)).toBe(isRejection);
 });

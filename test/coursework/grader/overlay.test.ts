@@ -1,7 +1,7 @@
 // Tests the files that an instructor copies over every submission.
 
 import { execSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { gradeClass } from '../../../src/coursework/grader/grade-class.js';
@@ -24,11 +24,11 @@ test('copyWithOverlay writes into the project root of a copy and does not follow
   symlinkSync(outside, join(original, 'hw/web'));
   symlinkSync(join(outside, 'b.txt'), join(original, 'hw/c.txt'));
   const texts = { 'a.txt': 'a', 'web/b.txt': 'b', 'c.txt': 'c', 'd.txt': 'd' };
-  const { directory, root, remove } = await copyWithOverlay(
-    original,
-    readOverlay(createDirectory(texts)),
-    newDirectory(),
-  );
+  const {
+    directory = '',
+    root,
+    remove,
+  } = await copyWithOverlay(original, readOverlay(createDirectory(texts)), newDirectory());
   expect(Object.keys(texts).map((path) => readFileSync(join(directory, 'hw', path), 'utf8'))).toEqual(
     Object.values(texts),
   );
@@ -36,6 +36,24 @@ test('copyWithOverlay writes into the project root of a copy and does not follow
   expect([root, existsSync(directory)]).toEqual(['hw', false]);
   expect(readFileSync(join(outside, 'b.txt'), 'utf8')).toBe('outside');
   expect(readFileSync(join(original, 'hw/a.txt'), 'utf8')).toBe('student');
+});
+
+test('copyWithOverlay makes a read-only directory writable', async () => {
+  const original = createDirectory({ 'web/a.txt': 'student' });
+  chmodSync(join(original, 'web'), 0o555);
+  const overlay = readOverlay(createDirectory({ 'web/a.txt': 'instructor' }));
+  const { directory = '' } = await copyWithOverlay(original, overlay, newDirectory());
+  chmodSync(join(original, 'web'), 0o755);
+  expect(statSync(join(directory, 'web')).mode & 0o200).toBe(0o200);
+});
+
+test('copyWithOverlay withholds the grade if a file differs from an overlay file only in case', async () => {
+  const overlay = readOverlay(createDirectory({ 'handlers.go': '' }));
+  expect(await copyWithOverlay(createDirectory({ 'Handlers.go': '' }), overlay, newDirectory())).toMatchObject({
+    directory: undefined,
+    isGraderFailure: true,
+    problem: expect.stringContaining('Handlers.go differs from handlers.go only in case'),
+  });
 });
 
 test('withOverlay runs a command on the overlay without modifying the current directory', () => {

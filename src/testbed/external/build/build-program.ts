@@ -5,7 +5,7 @@
 // share a precompiled standard library, which is read-only so that one build cannot affect another.
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
-import { cp, lstat, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { chmod, cp, lstat, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
@@ -261,6 +261,9 @@ export async function writeFiles(
     const names = path.split('/');
     for (const at of names.keys()) {
       const part = join(directory, ...names.slice(0, at + 1));
+      // The copy of a read-only directory is read-only too.
+      const parent = await lstat(dirname(part)).catch(() => undefined);
+      if (parent !== undefined && (parent.mode & 0o200) === 0) await chmod(dirname(part), parent.mode | 0o700);
       const entry = await lstat(part).catch(() => undefined);
       if (entry !== undefined && (!entry.isDirectory() || at === names.length - 1)) await rm(part, { recursive: true });
     }
