@@ -37,22 +37,19 @@ export function renderClassPage(graded: ClassGrades, pageOf: (submission: string
 
 function classLead({ grading, grades }: ClassGrades): string {
   const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median;
-  const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
-  const needingReview = grades.filter(({ reviewNotes }) => reviewNotes.length > 0).length;
   const overview = `${formatCount(grades.length, 'submission')}.${median === undefined ? '' : ` The median score is ${median} of ${grading.maxPoints} points.`}`;
-  const warnings = [
-    ...(unbuilt === 0
-      ? []
-      : [
-          `${formatCount(unbuilt, 'submission')} failed to build or start and received no points. See the student pages for details.`,
-        ]),
-    ...(needingReview === 0
-      ? []
-      : [
-          `${formatCount(needingReview, 'submission')} could not be fully tested. Inconclusive checks count as passed until you regrade.`,
-        ]),
-  ];
-  return `<p>${overview}</p>${warnings.map((warning) => `<p class="warning">${escapeMarkup(warning)}</p>`).join('')}`;
+  const warnAbout = ({ length }: readonly Grade[], text: string): string =>
+    length === 0 ? '' : `<p class="warning">${formatCount(length, 'submission')} ${text}</p>`;
+  const ungraded = grades.filter(({ total }) => total === undefined);
+  const graded = grades.filter(({ total }) => total !== undefined);
+  const unbuilt = graded.filter(({ result }) => result.failure !== undefined);
+  const inconclusive = graded.filter(({ reviewNotes }) => reviewNotes.length > 0);
+  return [
+    `<p>${overview}</p>`,
+    warnAbout(ungraded, 'received no grade. Fix the problems marked "needs review" and run the grader again.'),
+    warnAbout(unbuilt, 'failed to build or start and received no points. See the student pages for details.'),
+    warnAbout(inconclusive, 'could not be fully tested. Inconclusive checks count as passed until you regrade.'),
+  ].join('');
 }
 
 function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: string) => string): Section {
@@ -149,12 +146,12 @@ function studentLead({ maxPoints }: GradingConfig, { result, total, failures, re
   return `<p class="total">${score}</p><p>${total === undefined ? '' : summary}${help}</p>${open}`;
 }
 
-function failuresSection({ failures }: Grade): Section | undefined {
+function failuresSection({ failures, result }: Grade): Section | undefined {
   if (failures.length === 0) return undefined;
+  const overlay = result.overlayRoot === undefined ? '' : ` First save ${OVERLAY_ARCHIVE} there (see the link below).`;
   return {
     heading: 'Problems',
-    caption:
-      'To reproduce a problem, install Peerster, change to your submission directory and run the command shown below the problem.',
+    caption: `To reproduce a problem, install Peerster, change to your submission directory and run the command shown below the problem.${overlay}`,
     content: failures.map((failure, at) => failureMarkup(failure, at < MAX_EXPANDED_FAILURES)).join(''),
   };
 }

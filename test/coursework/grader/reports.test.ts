@@ -206,6 +206,14 @@ test("the class overview links to each student's page and warns about submission
   expect(page).toContain('1 submission failed to build or start');
 });
 
+test('the class overview says that an unidentified submission has no grade, not that its checks count as passed', () => {
+  const failure = 'cannot find a client';
+  const result = submission('carla', { failure, isGraderFailure: true, isPermanent: true, needsCommands: true });
+  const page = renderClassPage(gradeClass(GRADING, [result]), () => '');
+  expect(page).toContain('1 submission received no grade');
+  expect(page).not.toContain('count as passed');
+});
+
 test('every report gets a unique, safe file name', () => {
   const paths = [...generateReports(GRADED)].map(({ path }) => path);
   expect(paths).toHaveLength(new Set(paths).size);
