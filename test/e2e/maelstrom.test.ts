@@ -65,20 +65,22 @@ describe.concurrent('Maelstrom nodes', requires('python'), () => {
 
   test('Maelstrom nodes reach nodes outside the default grid, unless a partition separates them', async () => {
     const node = write('direct.py', DIRECT_NODE);
-    const { stdout } = await runNetwork(
+    const { stdout, stderr } = await runNetwork(
       'direct',
       `nodes: 4
-programs: { interface: maelstrom, node: python3 ${node} }
-links: { delay: 200 ms }
+links: [{ delay: 200 ms }, { delay: 50 ms, on: { between: [n1, n4] } }]
 warmUp: 0 s
 workload: { from: n1, once: 300 ms }
 timeline: [{ at: 0 s, partition: [[n3], "*"] }]
 end: 3 s
 assert: [noneLost]
 `,
+      '--interface=maelstrom',
+      `--node=python3 ${node}`,
     );
     // In the grid, n4 is not a neighbor of n1.
     expect(stdout).toContain('4 nodes, grid');
+    expect(stdout + stderr).not.toContain('no effect');
     expect(stdout).toContain('1 of 4 deliveries missing: message 1 from n1 never reached n3)');
     expect(stdout).toContain('node IDs          n1 is n0, n2 is n1, n3 is n2 and 1 more');
   });

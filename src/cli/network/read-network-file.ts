@@ -11,7 +11,11 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
 import { type AttachedNode, mapCredentialPaths } from '../../testbed/scenario/attached-node.js';
-import { hasBuiltInNodes, nodeCountProblem } from '../../testbed/scenario/checks/scenario.js';
+import {
+  hasBuiltInNodes,
+  nodeCountProblem,
+  type ScenarioReplacements,
+} from '../../testbed/scenario/checks/scenario.js';
 import { decodeText } from '../../testbed/scenario/decode-text.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
@@ -58,7 +62,8 @@ export async function loadScenario(source: NetworkFileText, flags: ScenarioFlags
     );
   // External programs also override the strategy, because built-in nodes use rumor mongering when they run with them.
   const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== '';
-  return applyFlags(await parseScenario(source, overrides, io, isStrategyReplaced), flags);
+  const isTopologyAdvisory = flags.interface === 'maelstrom';
+  return applyFlags(await parseScenario(source, overrides, io, { isStrategyReplaced, isTopologyAdvisory }), flags);
 }
 
 /**
@@ -70,7 +75,7 @@ export async function parseScenario(
   { file, text, sources }: NetworkFileText,
   overrides: readonly FileOverride[],
   io: Io,
-  isStrategyReplaced = false,
+  replacements: ScenarioReplacements = {},
 ): Promise<Scenario> {
   const [label, directory] = [networkFileDisplayName(file), dirname(file)];
   try {
@@ -79,7 +84,7 @@ export async function parseScenario(
       label,
       overrides,
       (path) => readReferencedFile(directory, path, sources),
-      isStrategyReplaced,
+      replacements,
     );
     await readStrategies(strategiesOf(scenario), directory, sources);
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;

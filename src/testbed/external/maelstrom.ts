@@ -361,12 +361,6 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 /**
- * The first number to broadcast. Numbers replace the message texts because many nodes accept only integers. Six-digit
- * numbers are unlikely to be confused with other values in a message.
- */
-const FIRST_NUMBER = 100_000;
-
-/**
  * Time that a node has to store a message after acknowledging it, in milliseconds. After this grace period, every
  * `read` reply must include the message.
  */
@@ -375,7 +369,8 @@ const STORE_GRACE_MS = 1_000;
 /**
  * Tracks the broadcast numbers that one instance of a node has stored, as shown by its `read` replies. The delivery
  * time is the arrival time of the first message that contained the number, so it does not depend on the polling
- * interval.
+ * interval. A message may contain the same number for another purpose, such as a hop count, so an arrival is discarded
+ * if a later `read` shows that the node does not have the number.
  */
 export class BroadcastSet extends SelfReportedState {
   /**
@@ -385,12 +380,12 @@ export class BroadcastSet extends SelfReportedState {
   private readonly dueTimes = new Map<number, number>();
 
   /**
-   * Registers a message published at this node, and returns its ID and the number that represents it. Every message
-   * gets a new number, even if its text is a duplicate.
+   * Registers a message published at this node, and returns its ID and the number that represents it. As in Maelstrom,
+   * the numbers count up from 0. Every message gets a new number, even if its text is a duplicate.
    */
   publish(text: string, at: number): { readonly number: number; readonly id: number } {
     const { table, name } = this.context;
-    const number = FIRST_NUMBER + table.size;
+    const number = table.size;
     this.arrivals.set(number, { from: -1, at });
     return { number, id: table.add(name, text, number).id };
   }
@@ -415,6 +410,8 @@ export class BroadcastSet extends SelfReportedState {
   addReadReply(messages: readonly unknown[], askedAt: number, now: number): void {
     const reply = new Set(messages);
     for (const number of reply) this.addReturned(number, now);
+    for (const [number, { from, at }] of this.arrivals)
+      if (from >= 0 && at < askedAt && !reply.has(number)) this.arrivals.delete(number);
     for (const [number, due] of this.dueTimes) {
       if (due > askedAt || reply.has(number)) continue;
       throw new MessageError(

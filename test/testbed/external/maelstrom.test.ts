@@ -68,7 +68,7 @@ describe('MaelstromInstance', () => {
     const { instance, written, accepted } = await instanceOf('ann');
     const published = instance.publish('hello');
     const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
-    expect(body).toEqual({ type: 'broadcast', msg_id: 1, message: expect.any(Number) as number });
+    expect(body).toEqual({ type: 'broadcast', msg_id: 1, message: 0 });
     instance.receive(reply({ type: 'broadcast_ok', in_reply_to: 1 }));
     expect(await published).toBe(1);
     expect(accepted).toEqual(['1 of ann: hello']);
@@ -163,9 +163,19 @@ describe('BroadcastSet', () => {
     set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
     set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
     expect(accepted).toEqual([]);
-    set.addReadReply([numbers[1]], 250, 260);
+    set.addReadReply([numbers[1]], 150, 260);
     set.addReadReply(numbers, 350, 360);
     expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
+  });
+
+  test('BroadcastSet does not mistake message IDs, node IDs or counters for broadcast values', () => {
+    const { set, numbers, accepted } = setOf(['n2', 'a'], ['n2', 'b']);
+    set.addDatagram(Buffer.from('{"body":{"hops":1}}'), N3, 20);
+    set.addReadReply([], 50, 60);
+    set.addDatagram(Buffer.from('{"id":0,"src":"n1","body":{"msg_id": 1,"in_reply_to":0,"load":0.1}}'), N3, 100);
+    set.addDatagram(Buffer.from('{"body":{"messages":[0,1.0]}}'), N2, 120);
+    set.addReadReply(numbers, 150, 160);
+    expect(accepted).toEqual(['1 of n2 "a" at 120 from 2', '2 of n2 "b" at 120 from 2']);
   });
 
   test('BroadcastSet attributes a delivery to the most recent sender if no datagram contained the broadcast value', () => {

@@ -53,17 +53,26 @@ import {
  */
 const MAX_CHECKED_NODES = 20_000;
 
+/** Describes the parts of a scenario that command-line options replace after validation. */
+export interface ScenarioReplacements {
+  /**
+   * Whether options select the dissemination strategy, external programs or attached nodes. If true, the settings need
+   * not match the scenario's own strategy.
+   */
+  readonly isStrategyReplaced?: boolean;
+  /** Whether options select programs that can send to any node, whatever the topology. */
+  readonly isTopologyAdvisory?: boolean;
+}
+
 /**
  * Validates a scenario and returns all of its problems. An empty list means that the scenario can run.
  *
  * @param addNote Receives a note for each part that has no effect. Called only if there are no problems.
- * @param isStrategyReplaced Whether command-line options select the dissemination strategy, external programs or
- *   attached nodes. If true, the settings need not match the scenario's own strategy.
  */
 export function* checkScenario(
   scenario: Scenario,
   addNote: AddNote = () => {},
-  isStrategyReplaced = false,
+  { isStrategyReplaced = false, isTopologyAdvisory = false }: ScenarioReplacements = {},
 ): Incremental<ScenarioProblem[]> {
   const sizeError = nodeCountProblem(scenario.engine, scenario.nodes.length) ?? complexityProblem(scenario);
   if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
@@ -87,7 +96,7 @@ export function* checkScenario(
     ...workloadProblems(scenario),
     ...assertionProblems(scenario),
   ];
-  if (problems.length === 0) yield* notePartsWithoutEffect(scenario, links, addNote);
+  if (problems.length === 0) yield* notePartsWithoutEffect(scenario, isTopologyAdvisory ? undefined : links, addNote);
   return problems;
 }
 
@@ -453,7 +462,7 @@ export function hasBuiltInNodes({ programs, nodes }: Scenario): boolean {
  * Adds a note for each part of the scenario that has no effect. These parts are not errors, because the same file may
  * be run for longer or with another topology, but the author probably expects them to have an effect.
  *
- * @param links The initial links, or undefined if the topology was not generated.
+ * @param links The initial links, or undefined if the topology was not generated or does not restrict traffic.
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
   for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);

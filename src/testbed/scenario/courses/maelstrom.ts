@@ -9,16 +9,20 @@ export function toMaelstromId(node: number): string {
   return `n${node}`;
 }
 
+/** Matches the numeric fields that Maelstrom's protocol reserves for message IDs. */
+const ID_FIELD_PATTERN = /"(?:id|msg_id|in_reply_to)"\s*:\s*\d+/g;
+
+/** Matches a non-negative integer, which may be written as `5.0`, but not the digits in a name or a fraction. */
+const INTEGER_PATTERN = /(?<![\w.-])\d+(?:\.0)?(?![\w.-])/g;
+
 /**
- * Returns every six-digit number in a Maelstrom message. Any of them may be a broadcast value, because nodes choose
- * their own message formats.
+ * Returns every integer in a Maelstrom message, except for message IDs. Any of them may be a broadcast value, because
+ * nodes choose their own message formats.
  */
 export function findBroadcastNumbers(message: Uint8Array): readonly number[] {
-  return (
-    Buffer.from(message)
-      .toString('latin1')
-      .match(/\b\d{6}\b/g) ?? []
-  ).map(Number);
+  return (Buffer.from(message).toString('latin1').replaceAll(ID_FIELD_PATTERN, '').match(INTEGER_PATTERN) ?? []).map(
+    Number,
+  );
 }
 
 /**

@@ -1,7 +1,8 @@
 // Entry points for parsing and validating network files. The keys of a network file are defined in parts/network.ts.
 
 import { isMap } from 'yaml';
-import { checkScenario } from '../checks/scenario.js';
+import { checkScenario, type ScenarioReplacements } from '../checks/scenario.js';
+import { courseOfNetwork } from '../programs/external-program.js';
 import type { Scenario } from '../scenario.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { network } from './parts/network.js';
@@ -32,7 +33,7 @@ export function* parseNetworkFileIncrementally(
   admit?: (scenario: Scenario) => void,
 ): Incremental<Scenario> {
   const { value, notes } = yield* readYamlFile(text, file, load, (contents, context) =>
-    readNetwork(contents, context, false, admit),
+    readNetwork(contents, context, {}, admit),
   );
   return { ...value, notes };
 }
@@ -44,7 +45,7 @@ export function* parseNetworkFileIncrementally(
 export function* readNetwork(
   contents: unknown,
   context: ParseContext,
-  isStrategyReplaced = false,
+  replacements: ScenarioReplacements = {},
   admit?: (scenario: Scenario) => void,
 ): Incremental<Scenario | undefined> {
   if (!isMap(contents)) {
@@ -54,12 +55,13 @@ export function* readNetwork(
     );
     return undefined;
   }
-  const scenario = network.read(contents, context);
-  if (scenario !== undefined) admit?.(scenario);
-  const problems =
-    scenario === undefined
-      ? []
-      : yield* checkScenario(scenario, (note) => context.notes.push(note), isStrategyReplaced);
+  const parsed = network.read(contents, context);
+  if (parsed === undefined) return undefined;
+  const isTopologyAdvisory = replacements.isTopologyAdvisory || courseOfNetwork(parsed.programs).isTopologyAdvisory;
+  const usesDefaultGrid = isTopologyAdvisory === true && !contents.has('topology') && parsed.mobility === undefined;
+  const scenario = usesDefaultGrid ? { ...parsed, topology: 'grid' } : parsed;
+  admit?.(scenario);
+  const problems = yield* checkScenario(scenario, (note) => context.notes.push(note), replacements);
   for (const { where, message } of problems) context.addProblemOf(where, message);
   return scenario;
 }

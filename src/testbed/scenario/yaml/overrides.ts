@@ -6,6 +6,7 @@ import { isAlias, isMap, isScalar, isSeq, type Node, Pair, parseDocument, Scalar
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { SETTING_NAMES } from '../../../core/protocol/settings.js';
 import { suggestSpelling } from '../../../core/protocol/spelling.js';
+import type { ScenarioReplacements } from '../checks/scenario.js';
 import { FAULT_KINDS, FAULT_NAMES, type FaultDefinition } from '../faults/fault.js';
 import type { Scenario } from '../scenario.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
@@ -23,13 +24,13 @@ export function parseNetworkFileWithOverrides(
   file: string,
   changes: readonly FileOverride[],
   load: (path: string) => string,
-  isStrategyReplaced = false,
+  replacements: ScenarioReplacements = {},
 ): Scenario {
   // Append each override as a comment so that errors in the override have a line to point to.
   const commented = [text, ...changes.map((change) => `# ${formatOverride(change)}`)].join('\n');
   const read = function* (contents: unknown, context: ParseContext): Incremental<Scenario | undefined> {
     if (isMap(contents) && changes.length > 0) applyOverrides(contents, changes, text.length, context);
-    return yield* readNetwork(contents, context, isStrategyReplaced);
+    return yield* readNetwork(contents, context, replacements);
   };
   const { value, notes } = runToCompletion(readYamlFile(commented, file, load, read));
   return { ...value, notes };

@@ -10,7 +10,6 @@ import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavi
 import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
 import { withDefaultCourseCommands } from '../../programs/commands.js';
 import {
-  courseOfNetwork,
   DEFAULT_PROGRAM,
   defaultEngineFor,
   PROGRAM_INTERFACES,
@@ -528,7 +527,6 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     assert: assertions = [],
     ...given
   } = parsed;
-  const usesDefaultGrid = courseOfNetwork(given.programs).isTopologyAdvisory === true && given.mobility === undefined;
   return {
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
@@ -536,7 +534,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     ...resolveClusterConfig({ cluster: given.cluster, join, membership, tags, encrypted }),
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
-    topology: graph?.topology ?? (usesDefaultGrid ? 'grid' : []),
+    topology: graph?.topology ?? [],
     // If no course profile is set, reuse the parsed settings object so that errors can point to its position in the
     // file.
     settings: year === undefined ? (settings ?? {}) : { ...COURSES_BY_YEAR[year].times, ...settings },
