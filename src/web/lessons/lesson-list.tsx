@@ -35,20 +35,21 @@ const ICONS: Readonly<Record<string, LucideIcon>> = {
 /** Lists the lessons with the user's progress. */
 export function LessonList({ api }: { readonly api: Api }) {
   useTitle('Lessons');
-  const completedCount = LESSONS.filter((lesson) => progressOf(lesson) === 'completed').length;
+  const lessons = [INTRO_LESSON, ...LESSONS];
+  const completedCount = lessons.filter((lesson) => progressOf(lesson) === 'completed').length;
   return (
     <Page
       title="Lessons"
       description="Predict what a network will do, then watch real nodes do it. Take the lessons in any order."
       actions={
         <div class="lesson-progress">
-          {completedCount} of {LESSONS.length} lessons completed
-          <meter min={0} max={LESSONS.length} value={completedCount} aria-hidden="true" />
+          {completedCount} of {lessons.length} completed
+          <meter min={0} max={lessons.length} value={completedCount} aria-hidden="true" />
         </div>
       }
     >
       <ul class="lesson-list" aria-label="Lessons">
-        {[INTRO_LESSON, ...LESSONS].map((lesson, number) => (
+        {lessons.map((lesson, number) => (
           <Entry
             key={lesson.id}
             icon={ICONS[lesson.id] ?? GraduationCap}
@@ -64,7 +65,7 @@ export function LessonList({ api }: { readonly api: Api }) {
           icon={CodeXml}
           kind="Challenge"
           title="Write your own strategy"
-          summary="Decide in a few lines of JavaScript where each node forwards a message, and try to beat the built-in strategies."
+          summary="Write the forwarding rule in JavaScript, and try to beat the built-in strategies."
           href={api.strategyEditorUrl}
         >
           <Badge>Opens the strategy editor</Badge>

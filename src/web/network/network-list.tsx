@@ -8,8 +8,8 @@ import type { Api } from '../api/api.js';
 import { LESSON_LIST_FRAGMENT, linkTo } from '../route.js';
 import { Badge, Callout, EmptyState, Page } from '../ui/components.js';
 import { ConfirmButton } from '../ui/controls.js';
-import { useTitle } from '../ui/hooks.js';
-import { NewNetwork } from './new-network.js';
+import { useFileDrop, useTitle } from '../ui/hooks.js';
+import { loadFiles, NewNetwork } from './new-network.js';
 
 interface NetworkListProps {
   readonly api: Api;
@@ -18,9 +18,10 @@ interface NetworkListProps {
   readonly failure: string | undefined;
 }
 
-/** Lists the server's networks and displays a form for creating a new network. */
+/** Lists the server's networks and displays a form for creating a new network. Files can be dropped on either. */
 export function NetworkList({ api, networks, failure }: NetworkListProps) {
   useTitle('Networks');
+  const drop = useFileDrop<HTMLDivElement>((files) => void loadFiles(files));
   const deleted = useSignal<readonly string[]>([]);
   const remove = async (network: Network): Promise<void> => {
     await api.networks.deleteNetwork({ network: network.name });
@@ -35,7 +36,7 @@ export function NetworkList({ api, networks, failure }: NetworkListProps) {
           {failure}.
         </Callout>
       )}
-      <div class="network-list">
+      <div ref={drop.ref} class={`network-list ${drop.isOver.value ? 'over' : ''}`}>
         <div class="card">
           {present.length === 0 ? (
             <EmptyState
@@ -69,7 +70,7 @@ function NetworkRow({ network, onDelete }: { readonly network: Network; readonly
     formatCount(nodeCount, 'node'),
     formatCount(Number(linkCount), 'link'),
     NetworkEngine[engine]?.toLowerCase(),
-    strategy,
+    strategy && `${strategy} strategy`,
   ];
   return (
     <li>
@@ -82,13 +83,13 @@ function NetworkRow({ network, onDelete }: { readonly network: Network; readonly
         {failure !== '' && <p class="failure">{failure}</p>}
       </div>
       <ConfirmButton
-        class="ghost small"
+        class="ghost"
         question={`Delete ${name} and all its data?`}
         confirmLabel="Delete"
         onCommand={onDelete}
       >
         <Trash2 />
-        Delete…
+        <span>Delete…</span>
       </ConfirmButton>
     </li>
   );

@@ -10,7 +10,6 @@ import { type CreateNetworkRequestSchema, NetworkEngine } from '../../gen/web/pe
 import type { Api } from '../api/api.js';
 import { Callout, Card } from '../ui/components.js';
 import { FilePicker, useCommand } from '../ui/controls.js';
-import { useFileDrop } from '../ui/hooks.js';
 import { openNetwork } from './session.js';
 
 const DEFAULT_NETWORK_FILE = `nodes: 20
@@ -113,9 +112,8 @@ export function toCharacterOffset(text: string, { line, column }: Pick<FileError
 /** The form's contents, stored at module level so that they survive navigation to another view. */
 const draft = signal(DEFAULT_DRAFT);
 
-/** Form that creates a network from typed or uploaded files. Files can be dropped anywhere on the form. */
+/** Form that creates a network from typed or uploaded files. */
 export function NewNetwork({ api }: { readonly api: Api }) {
-  const drop = useFileDrop<HTMLDivElement>((files) => void loadFiles(files));
   const command = useCommand();
   const editor = useRef<HTMLTextAreaElement>(null);
   const { text } = draft.value;
@@ -125,47 +123,45 @@ export function NewNetwork({ api }: { readonly api: Api }) {
     editor.current?.setSelectionRange(offset, offset + 1);
   };
   return (
-    <div ref={drop.ref} class={`new-network ${drop.isOver.value ? 'over' : ''}`}>
-      <Card title="New network" icon={Plus}>
-        <form
-          class="fields"
-          onSubmit={(event) => {
-            event.preventDefault();
-            void command.run(() => createNetwork(api, toFileRequest(draft.value)));
-          }}
-        >
-          <label>
-            Network file contents
-            <textarea
-              ref={editor}
-              required
-              rows={7}
-              spellcheck={false}
-              value={text}
-              onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
-            />
-          </label>
-          <FilePicker
-            label="Upload a network file"
-            hint="Or drop it here with the files it references. A graph in GraphML, GML or CSV also works."
-            multiple
-            onFiles={(files) => void loadFiles(files)}
+    <Card title="New network" icon={Plus} class="new-network">
+      <form
+        class="fields"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void command.run(() => createNetwork(api, toFileRequest(draft.value)));
+        }}
+      >
+        <label>
+          Network file contents
+          <textarea
+            ref={editor}
+            required
+            rows={7}
+            spellcheck={false}
+            value={text}
+            onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
           />
-          <ReferencedFiles />
-          <button disabled={command.isRunning.value}>Create</button>
-          <FileErrorList
-            error={command.error.value}
-            fileErrors={parseFileErrors(command.error.value)}
-            onSelect={select}
-          />
-        </form>
-      </Card>
-    </div>
+        </label>
+        <FilePicker
+          label="Upload a network file"
+          hint="Add the files it references, or use a GraphML, GML or CSV graph."
+          multiple
+          onFiles={(files) => void loadFiles(files)}
+        />
+        <ReferencedFiles />
+        <button disabled={command.isRunning.value}>Create</button>
+        <FileErrorList
+          error={command.error.value}
+          fileErrors={parseFileErrors(command.error.value)}
+          onSelect={select}
+        />
+      </form>
+    </Card>
   );
 }
 
 /** Reads the dropped or selected files and adds them to the draft. */
-async function loadFiles(files: readonly File[]): Promise<void> {
+export async function loadFiles(files: readonly File[]): Promise<void> {
   const read = async (file: File) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) });
   const uploaded = await Promise.all(files.map(read));
   if (uploaded.length > 0) draft.value = addFiles(draft.value, uploaded);

@@ -81,7 +81,7 @@ test("an interactive lesson shows the result of each of the user's guesses and k
   await page.getByText('ann publishes one message').waitFor();
   await page.reload();
   await page.getByRole('link', { name: 'All lessons' }).click();
-  await page.getByText(/^1 of \d+ lessons completed/).waitFor();
+  await page.getByText(/^1 of \d+ completed/).waitFor();
   const completed = page.getByRole('listitem').filter({ has: page.getByText('Completed', { exact: true }) });
   expect(await completed.getByRole('link').allTextContents()).toEqual(['Survive a partition']);
 });
