@@ -44,7 +44,7 @@ const MESSAGES_PER_SECOND = 50;
 /** Size and margins of a panel, in pixels. */
 const PANEL_LAYOUT = { width: 300, height: 176, marginLeft: 56, marginRight: 12, marginTop: 44, marginBottom: 12 };
 const COLUMNS = 3;
-const SERIES_COLORS = ['ink', 'warm', 'leaf', 'plum', 'rose', 'sand'];
+const SERIES_COLORS = ['accent', 'source', 'packet-file', 'packet-private', 'packet-search', 'warn'];
 const MAX_LEGEND_ENTRIES = 5;
 
 const directory = mkdtempSync(join(tmpdir(), 'peerster-dashboard-'));
@@ -206,7 +206,7 @@ function drawPanel({ title, unit, series }, { start, end }, [cutStart, cutEnd], 
     x: { axis: null, domain: [start, end] },
     y: { label: null, zero: true, insetTop: 6, ticks: 3, tickFormat: (value) => formatValue(value, unit) },
     marks: [
-      Plot.rect([0], { x1: cutStart, x2: cutEnd, fill: charts.color('ink'), fillOpacity: 0.15 }),
+      Plot.rect([0], { x1: cutStart, x2: cutEnd, fill: charts.color('accent'), fillOpacity: 0.15 }),
       series.map(({ values }, index) => Plot.line(values, { stroke: colorOf(index) })),
       Plot.text([title], { ...corner, dy: -38, fontWeight: 600 }),
       legend,

@@ -15,7 +15,7 @@ const { nodes, curve, completion, lowerBounds, traffic } = report;
 const times = [0, ...curve.fractions.map((_, at) => (at + 1) * curve.step)];
 const datagrams = traffic.reduce((sum, { packets }) => sum + packets, 0);
 const title = `One rumor, ${formatInteger(nodes)} nodes: delivered to all in ${formatInteger(completion)} ms; ${formatInteger(datagrams)} datagrams in ${formatInteger(cost.seconds)} s and ${formatInteger(cost.mebibytes)} MiB`;
-const chart = coverageChart({ times, mean: [0, ...curve.fractions] }, lowerBounds.ms);
+const chart = coverageChart([{ times, mean: [0, ...curve.fractions] }], lowerBounds.ms);
 mkdirSync('docs/media', { recursive: true });
 writeFileSync('docs/media/million.svg', composeFigure(title, [chart]));
 console.log(`${title} (peak RSS); ${formatInteger(cost.cpuSeconds)} s of CPU time`);

@@ -7,8 +7,8 @@ import { DEMERS } from './published.js';
 import type { Row } from './table.js';
 
 const MAX_RUMORS_PER_NODE = 6;
-const MEASURED_STYLE = { r: 3.5, fill: color('ink') };
-const PUBLISHED_STYLE = { r: 8, stroke: color('warm'), strokeWidth: 2 };
+const MEASURED_STYLE = { r: 3.5, fill: color('accent') };
+const PUBLISHED_STYLE = { r: 8, stroke: color('source'), strokeWidth: 2 };
 const THEORY_STYLE = { stroke: color('quiet'), strokeDasharray: '5 4' };
 
 /** Returns an SVG document that plots measured, published and theoretical residue against rumors sent per node. */

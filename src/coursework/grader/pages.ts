@@ -5,8 +5,17 @@ import { formatCount } from '../../core/format.js';
 import { joinPath } from '../../testbed/external/build/recipes/source-tree.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/bars.js';
+import { CARD_SIZE } from '../../testbed/report/charts/plot.js';
 import { escapeMarkup } from '../../testbed/report/format.js';
-import { htmlPage, htmlTable, type Section, type SortableRow, sortableTable } from '../../testbed/report/html/page.js';
+import {
+  htmlPage,
+  htmlTable,
+  keyFigures,
+  notice,
+  type Section,
+  type SortableRow,
+  sortableTable,
+} from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';
 import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import {
@@ -31,25 +40,37 @@ import { OVERLAY_ARCHIVE } from './overlay.js';
  */
 export function renderClassPage(graded: ClassGrades, pageOf: (submission: string) => string): string {
   const stats = summarizeFailedRequirements(graded);
-  const lead = `${classLead(graded)}<div class="beside">${distributionMarkup(graded)}${failedRequirementsMarkup(stats)}</div>`;
-  return htmlPage(graded.grading.name, lead, [gradesSection(graded, pageOf)]);
+  return htmlPage({
+    kind: 'Class grades',
+    title: graded.grading.name,
+    lead: classLead(graded),
+    sections: [distributionSection(graded), failedRequirementsSection(stats), gradesSection(graded, pageOf)],
+  });
 }
 
 function classLead({ grading, grades }: ClassGrades): string {
   const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median;
-  const overview = `${formatCount(grades.length, 'submission')}.${median === undefined ? '' : ` The median score is ${median} of ${grading.maxPoints} points.`}`;
   const warnAbout = ({ length }: readonly Grade[], text: string): string =>
-    length === 0 ? '' : `<p class="warning">${formatCount(length, 'submission')} ${text}</p>`;
+    length === 0 ? '' : notice('INVALID', `${formatCount(length, 'submission')} ${text}`);
   const ungraded = grades.filter(({ total }) => total === undefined);
   const graded = grades.filter(({ total }) => total !== undefined);
   const unbuilt = graded.filter(({ result }) => result.failure !== undefined);
   const inconclusive = graded.filter(({ reviewNotes }) => reviewNotes.length > 0);
   return [
-    `<p>${overview}</p>`,
     warnAbout(ungraded, 'received no grade. Fix the problems marked "needs review" and run the grader again.'),
     warnAbout(unbuilt, 'failed to build or start and received no points. See the student pages for details.'),
     warnAbout(inconclusive, 'could not be fully tested. Inconclusive checks count as passed until you regrade.'),
+    keyFigures([
+      ['Submissions', String(grades.length)],
+      ['Median score', median === undefined ? 'none' : formatScore(median, grading.maxPoints)],
+      ['Full marks', String(grades.filter(({ total }) => total === grading.maxPoints).length)],
+      ['Need review', String(ungraded.length + inconclusive.length)],
+    ]),
   ].join('');
+}
+
+function formatScore(points: number, maxPoints: number): string {
+  return `${points} <span class="quiet">of ${maxPoints} points</span>`;
 }
 
 function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: string) => string): Section {
@@ -94,19 +115,21 @@ function formatDuration(seconds: number): string {
   return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, '0')}`;
 }
 
-function distributionMarkup({ grades }: ClassGrades): string {
+function distributionSection({ grades }: ClassGrades): Section {
   const totals = grades.flatMap(({ total }) => (total === undefined ? [] : Math.floor(total)));
-  return `<section><h2>Points</h2><figure>${histogramChart('Number of submissions by score', 'points', totals)}</figure></section>`;
+  const chart = histogramChart('Number of submissions by score', 'points', totals, CARD_SIZE);
+  return { heading: 'Points', isHalf: true, content: `<figure>${chart}</figure>` };
 }
 
-function failedRequirementsMarkup(stats: readonly RequirementStats[]): string {
-  if (stats.length === 0) return '';
+function failedRequirementsSection(stats: readonly RequirementStats[]): Section | undefined {
+  if (stats.length === 0) return undefined;
   const rows = stats.map(({ requirement, statement, failedCount, testedCount }) => {
     const bar = `<span class="amount series0" style="width:${Math.round((failedCount / testedCount) * 100)}%"></span>`;
     const filterButton = `<button data-filter="${requirement}" title="Show the students who failed this requirement">${failedCount} of ${testedCount}</button>`;
     return `<tr><td>${requirement}</td><td>${filterButton}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
   });
-  return `<section><h2>Failed requirements</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
+  const content = `<div class="words window"><table><tbody>${rows.join('')}</tbody></table></div>`;
+  return { heading: 'Failed requirements', isHalf: true, content };
 }
 
 /** Number of failures whose evidence is expanded initially. Fixing the first failures often fixes the others. */
@@ -125,7 +148,12 @@ export function renderStudentPage(grading: GradingConfig, grade: Grade): string 
     stepsSection(grade),
     networksSection(grading),
   ];
-  return htmlPage(`${grade.result.submission}: ${grading.name}`, studentLead(grading, grade), sections);
+  return htmlPage({
+    kind: 'Submission report',
+    title: `${grade.result.submission}: ${grading.name}`,
+    lead: studentLead(grading, grade),
+    sections,
+  });
 }
 
 /** Message for a student whose submission cannot be graded until the instructor provides its commands. */
@@ -137,13 +165,16 @@ function studentLead({ maxPoints }: GradingConfig, { result, total, failures, re
   const several = `${length} problems found. Start with the first one, because it may cause the others.`;
   const none = failures.length > 0 ? 'No points were deducted for the problems below.' : 'No problems found.';
   const summary = [none, '1 problem found.'][length] ?? several;
-  const help = result.needsCommands === true ? ` ${MISSING_COMMANDS_MESSAGE}` : '';
-  const open = reviewNotes.map((note) => `<p class="warning">${escapeMarkup(note)}</p>`).join('');
+  const help = result.needsCommands === true ? [MISSING_COMMANDS_MESSAGE] : [];
   const score =
     total === undefined
       ? `Not graded yet <span class="quiet">(${maxPoints} points possible)</span>`
-      : `${total} <span class="quiet">of ${maxPoints} points</span>`;
-  return `<p class="total">${score}</p><p>${total === undefined ? '' : summary}${help}</p>${open}`;
+      : formatScore(total, maxPoints);
+  return [
+    total === undefined ? '' : notice(length === 0 ? 'PASS' : 'FAIL', summary),
+    ...[...help, ...reviewNotes].map((note) => notice('INVALID', note)),
+    keyFigures([['Score', score]]),
+  ].join('');
 }
 
 function failuresSection({ failures, result }: Grade): Section | undefined {

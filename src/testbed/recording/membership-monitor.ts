@@ -66,6 +66,10 @@ class Totals {
 
 /** Tracks the member list of every node in a network with membership. */
 export class MembershipMonitor implements NetworkObserver {
+  /** Number of current outages. */
+  outageCount = 0;
+  /** Called whenever `outageCount` changes. */
+  onOutageCount: ((at: number, count: number) => void) | undefined;
   /** For each node, the other members that it lists as alive. */
   private readonly views: Set<number>[] = [];
   /** For each node, the start time of its current outages, by member. */
@@ -129,7 +133,7 @@ export class MembershipMonitor implements NetworkObserver {
 
   /** Whether every node that is up lists as alive exactly the members that it is connected to. */
   get isAccurate(): boolean {
-    return this.outages.every((outages) => outages.size === 0) && this.countMissing() === 0;
+    return this.outageCount === 0 && this.countMissing() === 0;
   }
 
   /** Describes the first view that is wrong, or returns undefined if all views are accurate. */
@@ -150,9 +154,7 @@ export class MembershipMonitor implements NetworkObserver {
     const { totals } = this;
     const { now } = this.engine.time;
     let { longest } = totals;
-    let undetected = 0;
     this.outages.forEach((outages, node) => {
-      undetected += outages.size;
       for (const [member, since] of outages)
         if (now - since > (longest?.ms ?? -1)) longest = { ms: now - since, node, member };
     });
@@ -162,7 +164,7 @@ export class MembershipMonitor implements NetworkObserver {
       meanDetectionTime:
         totals.detections === 0 ? undefined : roundToMicroseconds(totals.detectionMs / totals.detections),
       detections: totals.detections,
-      undetected,
+      undetected: this.outageCount,
       falseFailures: totals.falseFailures,
       falseFailureExamples: [...totals.examples],
       missing: this.countMissing(),
@@ -192,9 +194,14 @@ export class MembershipMonitor implements NetworkObserver {
     const outages = this.outagesOf(node);
     const since = outages.get(member);
     if (components[node] !== NOT_UP && areApart(components, node, member) && this.viewOf(node).has(member)) {
-      if (since === undefined) outages.set(member, at);
+      if (since !== undefined) return;
+      outages.set(member, at);
+      this.outageCount++;
+      this.onOutageCount?.(at, this.outageCount);
     } else if (since !== undefined) {
       outages.delete(member);
+      this.outageCount--;
+      this.onOutageCount?.(at, this.outageCount);
       if (at - since > (totals.longest?.ms ?? 0)) totals.longest = { ms: at - since, node, member };
     }
   }

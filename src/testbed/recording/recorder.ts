@@ -140,6 +140,8 @@ const MAX_PAIRS = 16_000_000;
  */
 class DeliveryTable {
   readonly rumors: RumorRecord[] = [];
+  /** Called after a node has accepted a rumor that it did not have. */
+  onStored: ((at: number, rumor: RumorRecord, node: number) => void) | undefined;
   private readonly byOrigin = new Map<string, Map<number, RumorRecord>>();
 
   /** The gaps of each node and origin, in ascending order. */
@@ -152,8 +154,9 @@ class DeliveryTable {
   accept(at: number, node: number, origin: string, id: number, from: number): boolean {
     this.nodes = Math.max(this.nodes, node + 1);
     const rumor = this.find(origin, id) ?? this.add(origin, id);
-    rumor?.accept(node, roundToMicroseconds(Math.max(0, at)), from);
-    return rumor !== undefined;
+    if (rumor === undefined) return false;
+    if (rumor.accept(node, roundToMicroseconds(Math.max(0, at)), from)) this.onStored?.(at, rumor, node);
+    return true;
   }
 
   /** Records that a node has skipped the rumors of an origin that it was missing, up to `lastId`. */
@@ -325,9 +328,9 @@ export class RumorRecord {
     this.hopCounts = new Array<number>(nodes).fill(Number.NaN);
   }
 
-  /** Records that a node accepted the rumor. Does nothing if the node already has the rumor. */
-  accept(node: number, at: number, from: number): void {
-    if (this.isStoredAt(node)) return;
+  /** Records that a node accepted the rumor. Does nothing and returns false if the node already has the rumor. */
+  accept(node: number, at: number, from: number): boolean {
+    if (this.isStoredAt(node)) return false;
     this.acceptedTimes[node] = at;
     this.deliverers[node] = from;
     // Use the sender's stored hop count, even if the sender has since lost its state. Following the chain of senders
@@ -336,9 +339,10 @@ export class RumorRecord {
     // On real sockets, this node's report can arrive before the sender reports that it received the rumor again by a
     // new path. The sender's old hop count is then used, and the result may be too low.
     this.hopCounts[node] = from === NO_NODE ? 0 : (this.hopCounts[from] ?? Number.NaN) + 1;
-    if (from !== NO_NODE) return;
+    if (from !== NO_NODE) return true;
     this.source = node;
     this.publishedAt = at;
+    return true;
   }
 
   resetNode(node: number, at: number | undefined): void {

@@ -2,11 +2,14 @@
 
 import { formatOrigin } from '../../core/protocol/epoch.js';
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
+import type { RunHistory } from '../recording/run-history.js';
 import { type Infection, MAX_MAP_NODES, MAX_TREE_NODES, type MapVertex } from './charts/graphs.js';
 import type { ReportSource } from './results.js';
 
 /** Input for the charts of one run. The data must be collected before the network is closed. */
 export interface ChartData {
+  /** Input for the timeline. Undefined if the history was not recorded, or if the run ended during the warm-up. */
+  readonly history: RunHistory | undefined;
   /** Propagation tree of the first rumor. Undefined if there is no such tree or if it is too large to draw. */
   readonly infection: { readonly rumor: string; readonly tree: readonly Infection[] } | undefined;
   /** The running nodes and their links, as pairs of indexes into `nodes`. Undefined if there are too many nodes. */
@@ -25,6 +28,7 @@ export function collectChartData(network: ReportSource): ChartData {
   const rumors = recorder.deliveryTable.published;
   const [first] = rumors;
   return {
+    history: network.history?.snapshot(network.scenario.timeline),
     infection: first === undefined ? undefined : buildPropagationTree(first, network),
     map: upNodes.length > MAX_MAP_NODES ? undefined : buildMap(network, upNodes),
     hops: rumors.flatMap((rumor) => [...rumor.hops()].filter((hops) => hops > 0)),

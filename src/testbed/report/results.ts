@@ -14,6 +14,7 @@ import { isStrategyTraffic, type Traffic } from '../recording/link-history.js';
 import type { MembershipReport } from '../recording/membership-monitor.js';
 import { type Cost, costPerDelivery, type NetworkReport } from '../recording/network-report.js';
 import type { Recorder } from '../recording/recorder.js';
+import type { HistoryRecorder } from '../recording/run-history.js';
 import { type Distribution, distribution, mean } from '../recording/statistics.js';
 import type { AssertionResult } from '../scenario/assertion.js';
 import type { Scenario } from '../scenario/scenario.js';
@@ -53,6 +54,7 @@ export interface ReportSource {
   readonly scenario: Scenario;
   readonly engine: Engine;
   readonly recorder: Recorder;
+  readonly history?: HistoryRecorder | undefined;
 }
 
 /** The fraction of runs that passed, with its confidence interval. */

@@ -17,6 +17,7 @@ import { LinkHistory } from '../recording/link-history.js';
 import type { MembershipMonitor } from '../recording/membership-monitor.js';
 import { buildReport, type NetworkReport } from '../recording/network-report.js';
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
+import { HistoryRecorder } from '../recording/run-history.js';
 import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
@@ -74,6 +75,9 @@ export class ScenarioRunner {
   recorder: Recorder;
   /** Whether to record which nodes had a rumor before they lost their state. Must be set before the run starts. */
   tracksFormerReplicas = false;
+  /** Whether to create `history` when the recording starts. Must be set before the run starts. */
+  recordsHistory = false;
+  history: HistoryRecorder | undefined;
   private startedAt: number;
   /** Nodes that are down, in the order in which they went down. */
   private readonly down: Set<number>;
@@ -352,7 +356,13 @@ export class ScenarioRunner {
     this.recorder = this.createRecorder();
     this.parts.measures.restart(this.engine.time);
     this.members?.restart();
-    this.stopRecording = this.engine.observe(this.recorder);
+    if (this.recordsHistory)
+      this.history = new HistoryRecorder(this.engine, this.faults, this.recorder, this.members, this.startedAt);
+    const unobserve = this.engine.observe(this.recorder);
+    this.stopRecording = () => {
+      unobserve();
+      this.history?.stop();
+    };
   }
 
   private createRecorder(): Recorder {

@@ -87,7 +87,7 @@ test('run reports, comparison pages and sweep pages pass the axe accessibility c
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const network = `${ROOT}docs/studies/dissemination.yaml`;
   const commands = {
-    'run.html': ['run', network, '--html', 'run.html'],
+    'run.html': ['run', `${ROOT}examples/networks/partition.yaml`, '--html', 'run.html'],
     'comparison.html': ['run', network, '--compare', 'tree,mongering', '--html', 'comparison.html'],
     'sweep/sweep.html': [
       'sweep',
@@ -103,6 +103,7 @@ test('run reports, comparison pages and sweep pages pass the axe accessibility c
     await page.setContent(readFileSync(join(directory, file), 'utf8'));
     await page.evaluate(AXE);
     expect([file, await violationsOf(page)]).toEqual([file, []]);
+    expect([file, await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)]).toEqual([file, true]);
   }
 });
 

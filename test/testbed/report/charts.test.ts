@@ -7,7 +7,7 @@ import { coverageChart, customMetricChart } from '../../../src/testbed/report/ch
 import { composeFigure } from '../../../src/testbed/report/charts/figure.js';
 import { LabelPlacer, labelPositionsAround } from '../../../src/testbed/report/charts/labels.js';
 import { medianCharts } from '../../../src/testbed/report/charts/medians.js';
-import { PALETTE } from '../../../src/testbed/report/charts/theme.js';
+import { COLORS } from '../../../src/testbed/report/tokens.js';
 import { assertWellFormed, positionsOf, textsOf } from './read-chart.js';
 
 const AREA = { left: 0, right: 200, top: 0, bottom: 100 };
@@ -30,15 +30,9 @@ test('LabelPlacer omits a label that would overlap other labels or extend beyond
 describe('coverageChart', () => {
   const curve = { times: [0, 1_000], mean: [0, 1] };
 
-  test('coverageChart puts the labels of simultaneous events on separate rows', () => {
-    const events = Array.from({ length: 12 }, (_, node) => ({ at: 500, label: `link east${node} and west${node}` }));
-    const rows = positionsOf(coverageChart(curve, Number.NaN, events), '[data-mark="text"] text').map(({ y }) => y);
-    expect(new Set(rows).size).toBe(12);
-  });
-
-  test('coverageChart omits events that are outside the time axis', () => {
-    const events = [900, 1_100].map((at) => ({ at, label: `crash at ${at}` }));
-    expect(textsOf(coverageChart(curve, 100, events), 'title')).toEqual(['lower bound 100 ms', 'crash at 900']);
+  test('coverageChart marks the lower bound only if it is on the time axis', () => {
+    expect(textsOf(coverageChart([curve], 100), 'title')).toEqual(['lower bound 100 ms']);
+    expect(textsOf(coverageChart([curve], 1_100), 'title')).toEqual([]);
   });
 });
 
@@ -169,8 +163,7 @@ describe('histogramChart', () => {
 
 describe('chart markup', () => {
   const renderAll = (text: string): string[] => [
-    coverageChart({ times: [0, 10], mean: [0, 1], low: [0, 1], high: [0, 1] }, 5, [{ at: 1, label: text }]),
-    customMetricChart(text, { times: [0, 10], mean: [1, 1e-6] }),
+    customMetricChart(text, { times: [0, 10], mean: [1, 1e-6], low: [0, 0], high: [1, 1] }),
     barChart(text, [{ name: text, value: 1 }]),
     histogramChart(text, text, [1, 2]),
     renderMedians([text, 'other']),
@@ -192,7 +185,7 @@ describe('chart markup', () => {
   test('a chart without data has no invalid coordinates and causes no warnings from Observable Plot', () => {
     const empty = { times: [], mean: [] };
     const charts = [
-      coverageChart(empty, 0),
+      coverageChart([empty], 0),
       customMetricChart('x', empty),
       barChart('x', []),
       histogramChart('x', 'x', []),
@@ -202,7 +195,7 @@ describe('chart markup', () => {
 
   test('a standalone figure uses literal light and dark colors instead of CSS variables', () => {
     const figure = composeFigure('title', renderAll('name'));
-    const { light, dark } = PALETTE.ink;
+    const [light, dark] = COLORS.accent;
     expect(figure).not.toContain('var(');
     expect(figure).toContain(` stroke="${light}"`);
     expect(figure).toContain(`[stroke="${light}"]{stroke:${dark}}`);

@@ -1,6 +1,7 @@
 // Tests the HTML report.
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { SeriesBuilder } from '../../../src/testbed/recording/run-history.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
 import { compareStrategies, type StrategyRuns } from '../../../src/testbed/report/comparison.js';
@@ -13,6 +14,7 @@ import { computeCoverageCurve, getMetric, summarize } from '../../../src/testbed
 import { runScenarioRepeatedly } from '../../../src/testbed/runner/run-all.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
+import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { openScenario } from '../../support/scenarios.js';
 
 /** Returns a workload in which n1 publishes the given number of messages, 100 ms apart. */
@@ -70,6 +72,7 @@ async function runStrategy(
     runs,
     onRunEnd,
     shouldMeasureGraph: true,
+    shouldRecordHistory: true,
   });
   return { title: strategy, scenario, ...results, chartData: gathered[0], samples: [] };
 }
@@ -100,7 +103,7 @@ test('the HTML report contains the outcome and all charts, and loads no external
     'Network map with nodes colored by delivery time',
   ]);
   expect(html).toContain('PASS: all assertions held in 1 of 1 run.');
-  expect(html).not.toMatch(/(src|href)=|url\(|@import/);
+  expect(html).not.toMatch(/(src|href)=(?!"#)|url\(|@import/);
 });
 
 test('the HTML report shows the lower bounds for latency and rumors per delivery', () => {
@@ -113,7 +116,8 @@ test('the HTML report of several runs shows the mean, a percentile band and a ro
   const html = pageOf(await runScenario(SCENARIO, 3));
   expect(html).toContain('mean of 3 runs');
   expect(html).toContain('data-mark="area"');
-  for (const seed of [7, 8, 9]) expect(html).toContain(`<tr><td>${seed}</td><td>PASS</td>`);
+  for (const seed of [7, 8, 9])
+    expect(html).toContain(`<tr><td>${seed}</td><td><span class="badge passed">PASS</span></td>`);
 });
 
 test('the HTML report escapes markup in names and paths', async () => {
@@ -128,6 +132,110 @@ test('the HTML report contains no invalid numbers if no messages were published'
   const html = pageOf(await runScenario({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
   expect(html).toContain('FAIL: 1 of 1 run failed.');
   expect(html).not.toMatch(/NaN|Infinity|undefined/);
+});
+
+test('the table of contents links to every section', () => {
+  const html = comparisonPage([TREE, TREE], provenanceOf('', COMPARED, []));
+  const ids = [...html.matchAll(/<section id="([^"]*)"/g)].map(([, id]) => id);
+  expect([...html.matchAll(/href="#([^"]*)"/g)].map(([, id]) => id)).toEqual([...new Set(ids)]);
+  expect(ids).toContain('timeline-tree');
+});
+
+describe('timeline', () => {
+  const PARTITION = { on: { links: 'across', groups: [['n1', 'n2'], ['*']] }, fault: { kind: 'linkFailure' } } as const;
+
+  /** Runs the ring for 5 s. */
+  const runTimeline = (timeline: Scenario['timeline'], changes: Partial<Scenario> = {}): Promise<StrategyRuns> =>
+    runScenario({ ...SCENARIO, timeline, end: { kind: 'at', ms: 5_000 }, ...changes });
+
+  /** Returns the title, the details and the label of each lane. */
+  const lanesOf = (strategy: StrategyRuns): string[][] =>
+    [...pageOf(strategy).matchAll(/<strong>([^<]+)<\/strong><span class="quiet">([^<]*).*?"when"[^>]*>([^<]*)/g)].map(
+      (match) => match.slice(1),
+    );
+
+  test('the timeline labels each fault with its start and end times', async () => {
+    const lanes = lanesOf(
+      await runTimeline([
+        { at: 500, action: { do: 'fault', fault: PARTITION, duration: 1_250 } },
+        { at: 1_000, action: { do: 'pause', nodes: ['n3', 'n4'] } },
+        { at: 2_000, action: { do: 'resume', nodes: ['n3', 'n4'] } },
+        { at: 3_000, action: { do: 'crash', nodes: ['n5'] } },
+        { at: 4_000, action: { do: 'unlink', ends: ['n7', 'n8'] } },
+        { at: 4_500, action: { do: 'remove', nodes: ['n9'] } },
+      ]),
+    );
+    expect(lanes.slice(0, -2)).toEqual([
+      ['Partition', 'between n1, n2 and all other nodes', '0.5 s to 1.75 s'],
+      ['Pause', 'n3, n4', '1 s to 2 s'],
+      ['Crash', 'n5', '3 s to the end'],
+      ['Link removed', 'n7 and n8', 'at 4 s'],
+      ['Node left', 'n9', 'at 4.5 s'],
+    ]);
+  });
+
+  test('frequent faults share a lane and are listed in a table, while a rare fault keeps its lane', async () => {
+    const crashes = [3, 4, 5, 6, 7, 8, 9, 10, 11].flatMap((node): Scenario['timeline'] => [
+      { at: 100 * node, action: { do: 'crash', nodes: [`n${node}`] } },
+      { at: 100 * node + 150, action: { do: 'restart', nodes: [`n${node}`], memory: 'lost' } },
+    ]);
+    const run = await runTimeline([
+      ...crashes,
+      { at: 2_000, action: { do: 'fault', fault: PARTITION, duration: 500 } },
+    ]);
+    expect(lanesOf(run).slice(0, -2)).toEqual([
+      ['Crash', '9 times, up to 2 at once', '0.3 s to 1.25 s'],
+      ['Partition', expect.any(String), '2 s to 2.5 s'],
+    ]);
+    expect(pageOf(run)).toContain('<td>Crash</td><td>1.1 s</td><td>1.25 s</td><td>n11</td>');
+  });
+
+  test('pending deliveries exclude nodes that are down and include the rumors that a restarted node has lost', async () => {
+    const { chartData, runs } = await runTimeline([
+      { at: 1_000, action: { do: 'crash', nodes: ['n2', 'n5'] } },
+      { at: 1_500, action: { do: 'fault', fault: { ...PARTITION, on: { links: 'all' } } } },
+      { at: 2_000, action: { do: 'restart', nodes: ['n2', 'n5'], memory: 'lost' } },
+      { at: 3_000, action: { do: 'crash', nodes: ['n5'] } },
+    ]);
+    const { step = 0, peaks = [], last } = chartData?.history?.pending ?? {};
+    expect([0, 1_200, 2_500].map((ms) => peaks[Math.floor(ms / step)])).toEqual([11, 0, 2]);
+    expect(last).toEqual({ at: 3_000, value: 1 });
+    expect(chartData?.history?.delivered.last.value).toBe(runs[0].report.deliveries);
+  });
+
+  test('the timeline of a self-organizing cluster shows when every node has detected a crash', async () => {
+    const run = await runScenario(
+      parseNetworkFile('{ nodes: 5, join: n1, warmUp: 5 s, timeline: [{ at: 1 s, crash: n4 }] }', 'cluster.yaml'),
+    );
+    const detectedAt = Math.round(1_000 + (run.runs[0].report.membership?.detectionTime ?? 0)) / 1_000;
+    expect(lanesOf(run)).toEqual([
+      ['Crash', 'n4', '1 s to the end'],
+      ['Undetected failures', expect.any(String), `peak 4, none after ${detectedAt} s`],
+    ]);
+    expect(pageOf(run)).not.toMatch(/NaN|Infinity|undefined/);
+  });
+
+  test('the timeline states that a run had no faults', () => {
+    expect(pageOf(RING)).toContain('No faults were injected');
+    expect(lanesOf(RING).map(([, , label]) => label)).toEqual(['11 in total', 'peak 11, none after 0.12 s']);
+  });
+
+  test('the timeline of a workload of files plots downloads', () => {
+    const scenario = { ...SCENARIO, workload: [{ ...messagesOf(1), files: true }] };
+    expect(lanesOf({ ...RING, scenario }).map(([title]) => title)).toEqual([
+      'Completed downloads',
+      'Pending downloads',
+    ]);
+  });
+
+  test('a series of a long run has a bounded size and keeps short peaks', () => {
+    const series = new SeriesBuilder();
+    series.set(10, 7);
+    series.set(11, 1);
+    series.set(3_600_000, 0);
+    expect(series.peaks.length).toBeLessThanOrEqual(1_024);
+    expect([series.peaks[0], new Set(series.peaks.slice(1))]).toEqual([7, new Set([1])]);
+  });
 });
 
 test('compareStrategies marks the lowest value as best and marks none in a tie', () => {
@@ -161,10 +269,10 @@ test('compareStrategies reports how many runs never reached full coverage', asyn
 test('the comparison page has a coverage curve and a propagation tree per strategy, and is self-contained', () => {
   const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
   const curves = html.matchAll(/<g (?=[^>]*data-mark="line")[^>]* stroke="([^"]*)"/g);
-  expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--ink)', 'var(--leaf)']);
+  expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--accent)', 'var(--packet-file)']);
   expect(html.match(/aria-label="Propagation tree of the rumor"/g)).toHaveLength(2);
   expect(html).toContain('lower bound');
-  expect(html).not.toMatch(/(src|href)=|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);
+  expect(html).not.toMatch(/(src|href)=(?!"#)|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);
 });
 
 test('the network map marks unreached nodes, and the deliveries CSV lists senders and times', async () => {

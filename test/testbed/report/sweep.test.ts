@@ -146,7 +146,9 @@ test('the sweep page maps three parameters to the x-axis, the chart lines and th
 test('the sweep page loads no external resources and escapes names', () => {
   const page = pageOf({ strategy: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
   expect(
-    page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
+    page
+      .replace(/<script>.*<\/script>/s, '')
+      .match(/(src|href)=(?!"#)|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
   ).toBeNull();
 });
 

@@ -68,6 +68,7 @@ export async function executeRuns(
     seed: sameSeed ? flags.seed : flags.seed + first,
     runs: count,
     shouldMeasureGraph: flags.json !== undefined || flags.html !== undefined,
+    shouldRecordHistory: flags.html !== undefined && first === 0,
     signal,
     observersOf: (offset) => [
       ...capturesOf(first + offset),

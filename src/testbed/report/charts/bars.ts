@@ -12,8 +12,12 @@ interface Bar {
   readonly value: number;
 }
 
-/** Renders a horizontal bar for each entry, in the given order, labeled with its name and value. */
-export function barChart(description: string, bars: readonly Bar[]): string {
+/**
+ * Renders a horizontal bar for each entry, in the given order, labeled with its name and value.
+ *
+ * @param options - Width and margins.
+ */
+export function barChart(description: string, bars: readonly Bar[], options: Plot.PlotOptions = {}): string {
   const position = { x: 'value', y: 'name' };
   return renderChart(description, {
     height: bars.length * BAR_ROW_HEIGHT_PX + 8,
@@ -21,10 +25,11 @@ export function barChart(description: string, bars: readonly Bar[]): string {
     marginBottom: 4,
     marginLeft: 150,
     marginRight: 130,
+    ...options,
     x: { axis: null, domain: [0, Math.max(0, ...bars.map(({ value }) => value)) || 1] },
     y: { type: 'band', label: null, grid: false, domain: bars.map(({ name }) => name), padding: 0.3 },
     marks: [
-      Plot.barX(bars, { ...position, fill: color('ink'), rx: 2 }),
+      Plot.barX(bars, { ...position, fill: color('accent'), rx: 2 }),
       Plot.text(bars, { ...position, text: ({ value }: Bar) => formatNumber(value), textAnchor: 'start', dx: 6 }),
     ],
   });
@@ -62,7 +67,7 @@ export function histogramChart(
         y: 'count',
         insetLeft: 1,
         insetRight: 1,
-        fill: color('ink'),
+        fill: color('accent'),
         title: ({ from, count }: Bin) => `${width === 1 ? from : `${from} to ${from + width - 1}`}: ${count}`,
       }),
       options.marks,

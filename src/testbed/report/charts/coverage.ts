@@ -2,7 +2,7 @@
 import * as Plot from '@observablehq/plot';
 import { formatNumber, formatPercent } from '../../../core/format.js';
 import { valueAxis } from './axes.js';
-import { renderChart } from './plot.js';
+import { CARD_SIZE, renderChart } from './plot.js';
 import { color, seriesStyle } from './theme.js';
 
 /** A step function of time. All arrays have the same length, and each value holds until the next time. */
@@ -16,68 +16,50 @@ export interface CoverageCurve {
   readonly high?: readonly number[];
 }
 
-/** An event to mark with a vertical line. */
-export interface ChartEvent {
-  /** Time in milliseconds. */
-  readonly at: number;
-  readonly label: string;
-}
-
-const EVENT_ROW_HEIGHT_PX = 14;
-/** Maximum width of an event label. Longer labels end in an ellipsis, and the tooltip shows the full text. */
-const MAX_EVENT_LABEL_EM = 26;
-
 /**
- * Renders the fraction of deliveries over time.
+ * Renders the fraction of deliveries over time. The curves must share their sample times. The curve at index i has the
+ * color of `seriesClass(i)`.
  *
  * @param lowerBound - Earliest time at which all deliveries could be complete, in milliseconds.
+ * @param size - Overrides the default width and height.
  */
-export function coverageChart(curve: CoverageCurve, lowerBound: number, events: readonly ChartEvent[] = []): string {
-  return renderCoverage('Delivery coverage over time', [curve], lowerBound, events);
-}
-
-/**
- * Renders several coverage curves that share the same sample times. The curve at index i has the color of
- * `seriesClass(i)`.
- */
-export function coverageComparison(curves: readonly CoverageCurve[], lowerBound: number): string {
-  return renderCoverage('Delivery coverage over time, by strategy', curves, lowerBound, []);
+export function coverageChart(
+  curves: readonly CoverageCurve[],
+  lowerBound: number,
+  size: Plot.PlotOptions = {},
+): string {
+  const end = curves[0]?.times.at(-1) || 1;
+  const bounds = lowerBound >= 0 && lowerBound <= end ? [lowerBound] : [];
+  const bound = { x: bounds, title: () => `lower bound ${formatNumber(lowerBound)} ms` };
+  return renderChart(`Delivery coverage over time${curves.length > 1 ? ', by strategy' : ''}`, {
+    ...size,
+    x: { label: 'ms since publication', domain: [0, end] },
+    y: { label: 'delivered', domain: [0, 1], ticks: 5, tickFormat: formatPercent },
+    marks: [
+      curves.map(bandMark),
+      Plot.ruleX(bounds, { ...bound, stroke: color('source'), strokeWidth: 1.5, strokeDasharray: '5 4' }),
+      curves.map(curveMark),
+      Plot.text(bounds, {
+        x: bounds,
+        text: bound.title,
+        frameAnchor: 'bottom',
+        dy: -6,
+        // Place the label on the side of the line that has more room.
+        ...(lowerBound <= end / 2 ? { textAnchor: 'start', dx: 5 } : { textAnchor: 'end', dx: -5 }),
+        fill: color('source'),
+        stroke: color('ground'),
+      }),
+    ],
+  });
 }
 
 /** Renders a custom metric over the duration of a run. */
 export function customMetricChart(name: string, curve: CoverageCurve): string {
   return renderChart(`${name} over time`, {
+    ...CARD_SIZE,
     x: { label: 's', domain: [0, curve.times.at(-1) || 1], tickFormat: (ms: number) => formatNumber(ms / 1_000) },
     y: valueAxis(name, curve.mean, [...(curve.low ?? []), ...(curve.high ?? [])]),
     marks: [bandMark(curve, 0), curveMark(curve, 0)],
-  });
-}
-
-function renderCoverage(
-  description: string,
-  curves: readonly CoverageCurve[],
-  lowerBound: number,
-  events: readonly ChartEvent[],
-): string {
-  const end = curves[0]?.times.at(-1) || 1;
-  const isVisible = ({ at }: ChartEvent): boolean => at >= 0 && at <= end;
-  const bounds = [{ at: lowerBound, label: `lower bound ${formatNumber(lowerBound)} ms` }].filter(isVisible);
-  const visibleEvents = events.filter(isVisible);
-  const rule = { x: 'at', title: 'label', stroke: color('warm') };
-  return renderChart(description, {
-    x: { label: 'ms since publication', domain: [0, end] },
-    y: { label: 'delivered', domain: [0, 1], ticks: 5, tickFormat: formatPercent },
-    marks: [
-      curves.map(bandMark),
-      Plot.ruleX(bounds, { ...rule, strokeWidth: 1.5, strokeDasharray: '5 4' }),
-      Plot.ruleX(visibleEvents, { ...rule, strokeOpacity: 0.6 }),
-      curves.map(curveMark),
-      bounds.map((bound) => eventLabel(bound, end, { frameAnchor: 'bottom', dy: -6 })),
-      // Each event has its own row, so that the labels of simultaneous events do not overlap.
-      visibleEvents.map((event, row) =>
-        eventLabel(event, end, { frameAnchor: 'top', dy: 4 + row * EVENT_ROW_HEIGHT_PX }),
-      ),
-    ],
   });
 }
 
@@ -89,19 +71,4 @@ function bandMark({ times, low, high }: CoverageCurve, index: number): Plot.Mark
 
 function curveMark({ times, mean }: CoverageCurve, index: number): Plot.Markish {
   return Plot.line(times, { x: times, y: mean, curve: 'step-after', stroke: seriesStyle(index).color, strokeWidth: 2 });
-}
-
-/** Places the label on the side of the event's line that has more room. */
-function eventLabel(event: ChartEvent, end: number, position: Plot.TextOptions): Plot.Markish {
-  return Plot.text([event], {
-    ...position,
-    ...(event.at <= end / 2 ? { textAnchor: 'start', dx: 5 } : { textAnchor: 'end', dx: -5 }),
-    x: 'at',
-    text: 'label',
-    fontSize: 11,
-    lineWidth: MAX_EVENT_LABEL_EM,
-    textOverflow: 'ellipsis',
-    fill: color('warm'),
-    stroke: color('ground'),
-  });
 }

@@ -1,7 +1,8 @@
 // Combines charts into standalone SVG files, such as the figures in docs/media.
 import * as Plot from '@observablehq/plot';
 import { escapeMarkup } from '../format.js';
-import { type ColorName, color, PALETTE } from './theme.js';
+import { COLORS } from '../tokens.js';
+import { type ColorName, color } from './theme.js';
 
 const TITLE_HEIGHT_PX = 30;
 const LEGEND_ROW_HEIGHT_PX = 18;
@@ -34,11 +35,14 @@ export function composeFigure(title: string, charts: readonly string[], columns 
 /** Replaces CSS variables, which many SVG viewers do not support, with light colors and dark mode overrides. */
 function inlineColors(markup: string): string {
   const darkRules = new Set<string>();
-  const inlined = markup.replace(/ (fill|stroke|color)="var\(--(\w+)\)"/g, (_, property: string, name: ColorName) => {
-    const { light, dark } = PALETTE[name];
-    darkRules.add(`[${property}="${light}"]{${property}:${dark}}`);
-    return ` ${property}="${light}"`;
-  });
+  const inlined = markup.replace(
+    / (fill|stroke|color)="var\(--([\w-]+)\)"/g,
+    (_, property: string, name: ColorName) => {
+      const [light, dark] = COLORS[name];
+      darkRules.add(`[${property}="${light}"]{${property}:${dark}}`);
+      return ` ${property}="${light}"`;
+    },
+  );
   return `<style>@media(prefers-color-scheme:dark){${[...darkRules].join('')}}</style>\n${inlined}`;
 }
 

@@ -24,8 +24,8 @@ export interface Infection {
 /** Maximum number of nodes in a propagation tree. Larger trees are unreadable at this size. */
 export const MAX_TREE_NODES = 3_000;
 /** Width and height of a diagram. */
-const SIZE_PX = 720;
-/** Node names are drawn only in diagrams with at most this many nodes. */
+const SIZE_PX = 440;
+/** Diagrams with more nodes than this have smaller dots and no node names. */
 const MAX_LABELED_NODES = 60;
 
 /** A tree node in polar coordinates: `x` is the angle from the top in radians, and `y` is the radius in pixels. */
@@ -47,7 +47,7 @@ export function layOutInfectionTree(infections: readonly Infection[], radius: nu
 
 /** Renders the propagation tree of a rumor as SVG. Nodes that received the rumor later are paler. */
 export function renderInfectionTree(infections: readonly Infection[]): string {
-  const radius = SIZE_PX / 2 - 46;
+  const radius = SIZE_PX / 2 - 30;
   const placed = layOutInfectionTree(infections, radius);
   const last = infections.reduce((latest, { at: time }) => Math.max(latest, time), 1);
   const dots = placed.descendants().map((node) => toDot(node, last));
@@ -73,8 +73,9 @@ interface Dot {
 /** Renders dots and links on top of the `background` markup. `links` is SVG path data. */
 function renderDiagram(description: string, background: string, links: string, dots: readonly Dot[]): string {
   const placer = new LabelPlacer({ left: -SIZE_PX / 2, right: SIZE_PX / 2, top: -SIZE_PX / 2, bottom: SIZE_PX / 2 });
+  const scale = dots.length > MAX_LABELED_NODES ? 0.5 : 1;
   const circles = dots.map(({ x, y, radius, attributes: look, tooltip: words }) => {
-    const place = `cx="${formatCoordinate(x)}" cy="${formatCoordinate(y)}" r="${radius}"`;
+    const place = `cx="${formatCoordinate(x)}" cy="${formatCoordinate(y)}" r="${radius * scale}"`;
     return `<circle ${look} ${place}><title>${escapeMarkup(words)}</title></circle>`;
   });
   const names =

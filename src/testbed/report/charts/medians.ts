@@ -2,7 +2,7 @@
 import * as Plot from '@observablehq/plot';
 import { MIN_LOG_PARAMETER_RATIO, type NumericAxis, parameterAxis, valueAxis } from './axes.js';
 import { estimateTextWidth } from './labels.js';
-import { CHART_LAYOUT, dotStyle, lineStyle, renderChart, X_AXIS_STYLE } from './plot.js';
+import { CARD_SIZE, CHART_LAYOUT, dotStyle, lineStyle, renderChart, X_AXIS_STYLE } from './plot.js';
 import { color, seriesStyle } from './theme.js';
 
 /** The parameter on the horizontal axis. */
@@ -49,7 +49,7 @@ const CAP_SYMBOL = {
 
 /** Renders one chart per panel. All charts have the same axes, so that they can be compared. */
 export function medianCharts(parameter: ChartParameter, unit: string, panels: readonly MedianPanel[]): string[] {
-  const layout = { ...CHART_LAYOUT, ...(panels.length > 1 && SMALL_SIZE) };
+  const layout = { ...CHART_LAYOUT, ...(panels.length > 1 ? SMALL_SIZE : CARD_SIZE) };
   const all = panels.flatMap(({ points }) => points);
   const horizontal = horizontalAxis(parameter, layout);
   const y = valueAxis(

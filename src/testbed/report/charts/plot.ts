@@ -20,6 +20,9 @@ export const CHART_LAYOUT = {
   marginBottom: 44,
 } as const;
 
+/** Size of a chart in a card of an HTML report, in pixels. */
+export const CARD_SIZE = { width: 460, height: 230 } as const;
+
 const AXIS_DEFAULTS = { labelAnchor: 'center', labelArrow: 'none' } as const;
 
 /** Style of the horizontal axis, for charts that replace the default axis with `Plot.axisX`. */

@@ -1,14 +1,22 @@
 // The HTML report of a strategy comparison: a table of metrics, overlaid coverage curves, and each strategy's results.
 
 import { formatCount } from '../../../core/format.js';
-import { coverageComparison } from '../charts/coverage.js';
+import { coverageChart } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
+import { CARD_SIZE } from '../charts/plot.js';
 import { seriesClass } from '../charts/theme.js';
 import { type ComparisonRow, compareStrategies, getCoverageCurveEndMs, type StrategyRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
-import { formatMetric, hasOnlyOtherMetrics, measurementNotes, metricDistribution, outcomeOf } from '../results.js';
-import { htmlPage, provenanceMarkup, type Section } from './page.js';
+import {
+  formatMetric,
+  hasOnlyOtherMetrics,
+  measurementNotes,
+  metricDistribution,
+  outcomeOf,
+  passRateOf,
+} from '../results.js';
+import { badge, htmlPage, type KeyFigure, keyFigures, type Section } from './page.js';
 import {
   assertionsSection,
   customMetricsSection,
@@ -16,41 +24,49 @@ import {
   graphSection,
   machineSection,
   meanCoverageCurve,
+  notesSection,
   requirementsSection,
   runsSection,
 } from './sections.js';
+import { timelineSection } from './timeline.js';
 
 type Strategies = readonly [StrategyRuns, ...StrategyRuns[]];
 
 /** Renders a self-contained HTML page that compares dissemination strategies side by side. */
 export function comparisonPage(strategies: Strategies, provenance: Provenance): string {
   const [first] = strategies;
-  const sections = [
-    metricsSection(strategies),
-    strategies.every(hasOnlyOtherMetrics) ? undefined : coverageSection(strategies),
-    infectionSection(strategies),
-    ...strategies.flatMap(resultSections),
-    graphSection(first),
-    filesSection(first, provenance),
+  const { runs, scenario, engine } = first;
+  const notes = strategies.flatMap((each) => measurementNotes(each.runs).map((note) => `${each.title}: ${note}`));
+  const endMs = Math.max(...strategies.map((each) => each.runs[0].report.durationMs));
+  const overview = [
+    formatCount(scenario.nodes.length, 'node'),
+    formatCount(metricDistribution(runs, 'rumors').median, 'message'),
+    `${engine} engine`,
+    `${formatCount(runs.length, 'run')} per strategy, with the same ${runs.length === 1 ? 'seed' : 'seeds'}`,
   ];
-  return htmlPage(
-    first.scenario.name,
-    leadMarkup(strategies) + provenanceMarkup(formatProvenance(provenance)),
-    sections,
-  );
+  return htmlPage({
+    kind: 'Strategy comparison',
+    title: scenario.name,
+    outcome: outcomeOf(passRateOf(strategies.flatMap((each) => each.runs.map(({ result }) => result.outcome)))),
+    subtitle: overview.join(' · '),
+    lead: keyFigures(strategies.map(outcomeFigure)),
+    sections: [
+      metricsSection(strategies),
+      strategies.every(hasOnlyOtherMetrics) ? undefined : coverageSection(strategies),
+      ...strategies.map((strategy) => sectionOf(strategy, (each) => timelineSection(each, endMs))),
+      infectionSection(strategies),
+      ...strategies.flatMap((strategy) => RESULT_SECTIONS.map((make) => sectionOf(strategy, make))),
+      graphSection(first),
+      notesSection(notes),
+      filesSection(first, provenance),
+    ],
+    provenance: formatProvenance(provenance),
+  });
 }
 
-function leadMarkup(strategies: Strategies): string {
-  const [{ runs, scenario, engine }] = strategies;
-  const rumors = metricDistribution(runs, 'rumors').median;
-  const overview = `${formatCount(scenario.nodes.length, 'node')}, ${formatCount(rumors, 'rumor')}, ${engine} engine. ${formatCount(runs.length, 'run')} per dissemination strategy, using the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
-  return `${strategies.map(outcomeMarkup).join('')}<p>${overview}</p>`;
-}
-
-function outcomeMarkup({ title, passRate, runs }: StrategyRuns): string {
-  const outcome = outcomeOf(passRate);
-  const remarks = measurementNotes(runs).map((remark) => `<p>${remark}</p>`);
-  return `<p class="outcome ${outcome === 'PASS' ? 'passed' : 'failed'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
+function outcomeFigure({ title, passRate, runs }: StrategyRuns): KeyFigure {
+  const count = `${passRate.passed} <span class="quiet">of ${formatCount(runs.length, 'run')} passed</span>`;
+  return [title, `${count} ${badge(outcomeOf(passRate))}`];
 }
 
 function metricsSection(strategies: Strategies): Section {
@@ -62,8 +78,9 @@ function metricsSection(strategies: Strategies): Section {
       : '';
   return {
     heading: 'Time and cost',
+    isHalf: strategies.length <= 2,
     caption: `Lower is better for all metrics. ✓ marks the best value.${several}`,
-    content: `<div class="scroll" tabindex="0"><table><thead><tr><th></th>${headers}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
+    content: `<div class="scroll" tabindex="0"><table><thead><tr><th scope="col">metric</th>${headers}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
   };
 }
 
@@ -98,8 +115,9 @@ function coverageSection(strategies: Strategies): Section {
   const band = runs.length > 1 ? ' Lines show the mean across runs, and bands show the 10th to 90th percentiles.' : '';
   return {
     heading: 'Coverage',
+    isHalf: true,
     caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
-    content: `<p>${keys}</p><figure>${coverageComparison(curves, metricDistribution(runs, 'lowerBoundMs').median)}</figure>`,
+    content: `<p>${keys}</p><figure>${coverageChart(curves, metricDistribution(runs, 'lowerBoundMs').median, { ...CARD_SIZE, height: 340 })}</figure>`,
   };
 }
 
@@ -117,10 +135,10 @@ function infectionSection(strategies: Strategies): Section | undefined {
   return { heading: 'Propagation trees', caption, content: `<div class="beside">${trees.join('')}</div>` };
 }
 
-/** Returns the sections of one strategy's own results, with the strategy's name appended to each heading. */
-function resultSections(strategy: StrategyRuns): Section[] {
-  return [customMetricsSection, assertionsSection, requirementsSection, machineSection, runsSection].flatMap((make) => {
-    const section = make(strategy);
-    return section === undefined ? [] : [{ ...section, heading: `${section.heading}: ${strategy.title}` }];
-  });
+const RESULT_SECTIONS = [customMetricsSection, assertionsSection, requirementsSection, machineSection, runsSection];
+
+/** Returns a section of one strategy's own results, with the strategy's name appended to the heading. */
+function sectionOf(strategy: StrategyRuns, make: (strategy: StrategyRuns) => Section | undefined): Section | undefined {
+  const section = make(strategy);
+  return section && { ...section, heading: `${section.heading}: ${strategy.title}` };
 }

@@ -1,46 +1,110 @@
-// Building blocks for self-contained HTML reports: the page layout, tables and the style sheet.
+// Building blocks for self-contained HTML reports: the page layout, key figures, status badges and tables.
+//
+// A page has a header, a lead with the outcome and the key figures, a table of contents, and a grid of cards.
+import type { Outcome } from '../../checker/result.js';
 import type { Scenario } from '../../scenario/scenario.js';
-import { THEME_STYLE } from '../charts/theme.js';
 import { escapeMarkup } from '../format.js';
+import { STYLE } from './style.js';
 
-/** A section of a page. `caption` and `content` are HTML, whereas `heading` is plain text. */
+/** A card on a page. `caption` and `content` are HTML, whereas `heading` is plain text. */
 export interface Section {
   readonly heading: string;
   readonly content: string;
   readonly caption?: string;
+  /** Whether the card may share its row with another card. */
+  readonly isHalf?: boolean;
 }
 
-/** Renders an HTML page that loads no external resources. Undefined sections are skipped. */
-export function htmlPage(title: string, lead: string, sections: readonly (Section | undefined)[]): string {
+interface Page {
+  /** The kind of report, for example `Run report`. */
+  readonly kind: string;
+  readonly title: string;
+  readonly outcome?: Outcome | undefined;
+  /** Plain text below the title. */
+  readonly subtitle?: string;
+  /** HTML that precedes the cards, usually notices and key figures. */
+  readonly lead: string;
+  /** Undefined sections are skipped. */
+  readonly sections: readonly (Section | undefined)[];
+  /** The version and command line with which the report can be reproduced. */
+  readonly provenance?: string;
+}
+
+/** Pages with fewer sections than this have no table of contents. */
+const MIN_LISTED_SECTIONS = 4;
+
+/** Renders an HTML page that loads no external resources. */
+export function htmlPage({ kind, title, outcome, subtitle = '', lead, sections, provenance }: Page): string {
+  const cards = withIds(sections.filter((section) => section !== undefined));
+  const links = cards.map(({ id, heading }) => `<li><a href="#${id}">${escapeMarkup(heading)}</a></li>`).join('');
+  const contents = `<nav aria-label="Contents"><p>Contents</p><ul>${links}</ul></nav>`;
+  const footer = provenance === undefined ? '' : `<p class="quiet"><code>${escapeMarkup(provenance)}</code></p>`;
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <title>${escapeMarkup(title)}</title><style>${STYLE}</style></head>
-<body><h1>${escapeMarkup(title)}</h1>
-${lead}
-${sections
-  .filter((section) => section !== undefined)
-  .map(sectionMarkup)
-  .join('\n')}
+<body><header><div><p class="quiet">Peerster · ${kind}</p>
+<div class="title"><h1>${escapeMarkup(title)}</h1>${outcome === undefined ? '' : badge(outcome)}</div>
+<p class="quiet">${escapeMarkup(subtitle)}</p></div></header>
+<main class="layout"><div class="lead">${lead}</div>
+${cards.length < MIN_LISTED_SECTIONS ? '' : contents}
+<div class="cards">${cards.map(sectionMarkup).join('\n')}${footer}</div></main>
 </body></html>
 `;
 }
 
-function sectionMarkup({ heading, content, caption }: Section): string {
-  return `<section><h2>${escapeMarkup(heading)}</h2>${caption === undefined ? '' : `<p class="quiet">${caption}</p>`}\n${content}</section>`;
+/** Derives a unique fragment identifier from the heading of each section. */
+function withIds(sections: readonly Section[]): (Section & { readonly id: string })[] {
+  const taken = new Set<string>();
+  return sections.map((section) => {
+    let id = section.heading.toLowerCase().replace(/[^a-z\d]+/g, '-');
+    while (taken.has(id)) id += '-';
+    taken.add(id);
+    return { ...section, id };
+  });
 }
 
-/** Renders the version and command line with which a report can be reproduced. */
-export function provenanceMarkup(provenance: string): string {
-  return `<p class="quiet"><code>${escapeMarkup(provenance)}</code></p>`;
+function sectionMarkup({ id, heading, content, caption, isHalf }: Section & { readonly id: string }): string {
+  const intro = `<h2>${escapeMarkup(heading)}</h2>${caption ? `<p class="quiet">${caption}</p>` : ''}`;
+  return `<section id="${id}"${isHalf === true ? ' class="half"' : ''}>${intro}\n${content}</section>`;
 }
 
-/** Renders a table of plain-text cells. `bounds` is an optional highlighted last row that contains lower bounds. */
+/** The CSS class that sets the colors and the icon of each outcome. */
+const TONES = { PASS: 'passed', FAIL: 'failed', INVALID: 'warning' } as const;
+
+/** Renders an outcome as a badge with an icon and a word. */
+export function badge(outcome: Outcome, text: string = outcome): string {
+  return `<span class="badge ${TONES[outcome]}">${escapeMarkup(text)}</span>`;
+}
+
+/** Renders a highlighted statement, followed by a list of details. All arguments are plain text. */
+export function notice(outcome: Outcome, statement: string, details: readonly string[] = []): string {
+  const list =
+    details.length === 0 ? '' : `<ul>${details.map((each) => `<li>${escapeMarkup(each)}</li>`).join('')}</ul>`;
+  return `<div class="notice ${TONES[outcome]}"><p class="outcome">${escapeMarkup(statement)}</p>${list}</div>`;
+}
+
+/** A number at the top of a page. `value` is HTML, whereas `name` and `note` are plain text. */
+export type KeyFigure = readonly [name: string, value: string, note?: string];
+
+export function keyFigures(figures: readonly KeyFigure[]): string {
+  const tiles = figures.map(([name, value, note]) => {
+    const remark = note === undefined ? '' : `<dd class="quiet">${escapeMarkup(note)}</dd>`;
+    return `<div><dt>${escapeMarkup(name)}</dt><dd class="value">${value}</dd>${remark}</div>`;
+  });
+  return `<dl class="figures">${tiles.join('')}</dl>`;
+}
+
+/** A table cell: either plain text or HTML. */
+type Cell = string | { readonly markup: string };
+
+/** Renders a table. `bounds` is an optional highlighted last row that contains lower bounds. */
 export function htmlTable(
   headers: readonly string[],
-  rows: readonly (readonly string[])[],
+  rows: readonly (readonly Cell[])[],
   bounds?: readonly string[],
 ): string {
-  const cells = (texts: readonly string[]): string => texts.map((text) => `<td>${escapeMarkup(text)}</td>`).join('');
+  const cells = (row: readonly Cell[]): string =>
+    row.map((cell) => `<td>${typeof cell === 'string' ? escapeMarkup(cell) : cell.markup}</td>`).join('');
   const head = `<tr>${headers.map((text) => `<th scope="col">${escapeMarkup(text)}</th>`).join('')}</tr>`;
   const last = bounds === undefined ? '' : `<tr class="bound">${cells(bounds)}</tr>`;
   const body = rows.map((row) => `<tr>${cells(row)}</tr>`).join('') + last;
@@ -49,41 +113,14 @@ export function htmlTable(
 
 /** Renders the HTML report for a scenario whose external programs failed to build or start. */
 export function startupFailurePage({ name }: Scenario, reason: string): string {
-  return htmlPage(`${name}: FAIL`, `<pre>${escapeMarkup(reason)}</pre>`, []);
+  return htmlPage({
+    kind: 'Run report',
+    title: name,
+    outcome: 'FAIL',
+    lead: notice('FAIL', 'FAIL: the nodes could not be built or started.'),
+    sections: [{ heading: 'Error', content: `<pre>${escapeMarkup(reason)}</pre>` }],
+  });
 }
-
-/** Style sheet for reports and their charts. It supports light and dark color schemes and printing. */
-const STYLE = `
-${THEME_STYLE}
-body{background:var(--ground);color:var(--text);font:15px/1.5 system-ui,sans-serif;max-width:780px;margin:2rem auto;padding:0 1rem}
-h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:2.2rem 0 .3rem}p{margin:.3rem 0}
-.quiet,figcaption{color:var(--quiet);font-size:.9rem}
-.outcome{font-weight:600}.passed{color:var(--good)}.failed{color:var(--bad)}
-table{border-collapse:collapse;width:100%;font-variant-numeric:tabular-nums}
-th,td{text-align:right;padding:.25rem .6rem;border-bottom:1px solid var(--line)}th{font-weight:600}
-th:first-child,td:first-child{text-align:left;padding-left:0}tr.bound td,td.bound{color:var(--warm)}
-figure{margin:.6rem 0}svg{width:100%;height:auto;font:12px system-ui,sans-serif}
-.scroll{overflow-x:auto}code{font-size:.85rem;overflow-wrap:anywhere}pre{font-size:.85rem;overflow-x:auto}
-.tick{fill:var(--quiet)}.ring{stroke:var(--line);fill:none}.link{stroke:var(--quiet);opacity:.35;fill:none}
-.node{fill:color-mix(in srgb,var(--ink) var(--age),var(--late));stroke:var(--ink);stroke-width:.5}
-.source{fill:var(--warm)}.missed{fill:none;stroke:var(--bad);stroke-width:2}
-.symbol{white-space:nowrap;margin-right:1em}.symbol svg{width:.95em;height:.95em;margin-right:.35em;vertical-align:-.1em}
-.key{white-space:nowrap}.key::before{content:"";display:inline-block;width:1.4em;height:.25em;margin-right:.4em;vertical-align:middle;background:var(--series)}
-.amount{display:block;height:.35em;min-width:1px;margin:.15em 0 .1em auto;border-radius:2px;background:var(--series)}
-.beside figure{margin:0}.best{font-weight:600}td:has(.amount){white-space:nowrap}.best::before{content:"✓ ";color:var(--good)}td .quiet{display:block}
-.beside{display:grid;grid-template-columns:repeat(auto-fill,minmax(min(20rem,100%),1fr));gap:1rem}
-.words :is(th,td){text-align:left;vertical-align:top}.words td:not(:last-child){white-space:nowrap}
-h3{font-size:1rem;margin:1.6rem 0 .2rem}.total{font-size:1.5rem;font-weight:600}.warning{border-left:.25rem solid var(--warm);padding-left:.7rem}
-pre.command,details pre{white-space:pre-wrap;overflow-wrap:anywhere}pre.command{background:var(--late);padding:.5rem .7rem;border-radius:4px}
-body:has(.class){max-width:1200px}body:has(.class) figure{max-width:780px}
-.class :is(th,td).text{text-align:left}.class td.text{min-width:8rem}.class tr[hidden]{display:none}.class thead th{position:sticky;top:0;background:var(--ground)}
-.scroll .class td.text{min-width:0}
-.window{max-height:21rem;overflow:auto}.words .amount{margin-left:0}
-button{font:inherit;color:inherit;background:none;border:0;padding:0;cursor:pointer;text-align:inherit}button:hover{text-decoration:underline}
-[aria-sort=ascending] button::after{content:" ↑"}[aria-sort=descending] button::after{content:" ↓"}a{color:var(--ink)}
-input{font:inherit;color:inherit;background:none;border:1px solid var(--quiet);border-radius:4px;padding:.25rem .5rem;width:min(24rem,100%)}
-@media print{body{margin:0;max-width:none}h2{break-after:avoid}figure{break-inside:avoid}}
-`;
 
 /** A cell of a sortable table. */
 interface SortableCell {
@@ -121,7 +158,7 @@ export function sortableTable(columns: readonly Column[], rows: readonly Sortabl
     return `<tr data-keywords="${escapeMarkup(keywords)}">${markup.join('')}</tr>`;
   });
   const field = `<p><input type="search" placeholder="Filter…" aria-label="Filter rows by keyword"> <span class="quiet" role="status"></span></p>`;
-  return `<div class="class">${field}<table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table></div><script>${SCRIPT}</script>`;
+  return `<div class="class">${field}<div class="scroll" tabindex="0"><table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table></div></div><script>${SCRIPT}</script>`;
 }
 
 function alignmentAttribute(isText: boolean | undefined): string {

@@ -4,76 +4,143 @@
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
-import { collectScenarioNotes } from '../../scenario/strategy.js';
+import { hasExternalNodes } from '../../scenario/scenario.js';
+import { collectScenarioNotes, strategyOf } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { barChart, histogramChart } from '../charts/bars.js';
-import { type ChartEvent, type CoverageCurve, coverageChart, customMetricChart } from '../charts/coverage.js';
-import { renderInfectionTree, renderNetworkMap } from '../charts/graphs.js';
+import { type CoverageCurve, coverageChart, customMetricChart } from '../charts/coverage.js';
+import { MAX_MAP_NODES, MAX_TREE_NODES, renderInfectionTree, renderNetworkMap } from '../charts/graphs.js';
+import { CARD_SIZE } from '../charts/plot.js';
 import type { StrategyRuns } from '../comparison.js';
 import { escapeMarkup, formatValue } from '../format.js';
 import { formatProvenance, type Provenance, type SourceFile } from '../provenance.js';
 import {
+  bytesPerSecondPerNode,
   computeCoverageCurve,
   customMetricCurve,
   customMetricTable,
+  detectionTimeOf,
   findFailedAssertions,
   formatMedian,
   formatMetric,
   getMetric,
   hasOnlyOtherMetrics,
   measurementNotes,
+  medianOf,
   membershipTable,
   metricDistribution,
   outcomeOf,
   type Reports,
+  type SummaryMetric,
   totalCheckCounts,
   trafficPerDelivery,
   worstMachineLoad,
 } from '../results.js';
-import { htmlPage, htmlTable, provenanceMarkup, type Section } from './page.js';
+import { badge, htmlPage, htmlTable, type KeyFigure, keyFigures, notice, type Section } from './page.js';
+import { publishesFiles, timelineSection } from './timeline.js';
 
 /** Maximum number of failure reasons listed at the top of the page. */
-const MAX_LISTED_REASONS = 20;
+const MAX_LISTED_REASONS = 5;
 
 /** Renders the report of one or more runs as a self-contained HTML page. */
 export function reportPage(strategy: StrategyRuns, provenance: Provenance): string {
+  const { scenario, engine, runs, passRate } = strategy;
   const sections = [
+    timelineSection,
     assertionsSection,
     requirementsSection,
     customMetricsSection,
-    membershipSection,
     ...(hasOnlyOtherMetrics(strategy) ? [] : [coverageSection, trafficSection]),
     loadSection,
     hopsSection,
     infectionSection,
     mapSection,
+    membershipSection,
     graphSection,
     machineSection,
     runsSection,
   ].map((make) => make(strategy));
-  const lead = leadMarkup(strategy) + provenanceMarkup(formatProvenance(provenance));
-  return htmlPage(strategy.scenario.name, lead, [...sections, filesSection(strategy, provenance)]);
+  const seeds =
+    runs.length === 1 ? `seed ${runs[0].seed}` : `${runs.length} runs; figures are medians unless stated otherwise`;
+  const program = hasExternalNodes(scenario)
+    ? 'external nodes'
+    : `${strategyOf(scenario).split(/[/\\]/).at(-1)} strategy`;
+  return htmlPage({
+    kind: 'Run report',
+    title: scenario.name,
+    outcome: wasChecked(runs) ? outcomeOf(passRate) : undefined,
+    subtitle: [formatCount(scenario.nodes.length, 'node'), program, `${engine} engine`, seeds].join(' · '),
+    lead: outcomeMarkup(strategy) + keyFigures(listKeyFigures(strategy)),
+    sections: [
+      ...sections,
+      notesSection([...measurementNotes(runs), ...omissionNotes(strategy)]),
+      filesSection(strategy, provenance),
+    ],
+    provenance: formatProvenance(provenance),
+  });
 }
 
-function leadMarkup(strategy: StrategyRuns): string {
-  const { scenario, engine, runs } = strategy;
-  const rumors = formatCount(metricDistribution(runs, 'rumors').median, 'rumor');
-  const medians = runs.length > 1 ? ` Unless stated otherwise, figures are medians of ${runs.length} runs.` : '';
-  const overview = `${formatCount(scenario.nodes.length, 'node')}, ${rumors}, ${formatMedian(runs, 'deliveries')} deliveries, ${engine} engine.${medians}`;
+function listKeyFigures({ runs, scenario }: StrategyRuns): KeyFigure[] {
+  const median = (name: SummaryMetric): number => metricDistribution(runs, name).median;
+  const format = (name: SummaryMetric): string => formatMetric(name, median(name));
+  const figures: KeyFigure[] = [
+    [
+      publishesFiles(scenario) ? 'Files' : 'Messages',
+      format('rumors'),
+      `in a run of ${formatValue(median('durationMs') / 1_000, ' s')}`,
+    ],
+  ];
+  if (median('rumors') > 0)
+    figures.push(
+      ['Delivered', formatPercent(1 - median('residue')), formatCount(median('deliveries'), 'delivery', 'deliveries')],
+      ['Time to 50%', format('timeTo50'), 'since publication'],
+      ['Time to 100%', format('timeTo100'), `lower bound ${format('lowerBoundMs')}`],
+    );
+  figures.push(
+    Number.isFinite(median('packetsPerDelivery'))
+      ? [
+          'Packets per delivery',
+          format('packetsPerDelivery'),
+          `${format('bytesWithHeadersPerDelivery')} bytes with headers`,
+        ]
+      : ['Bytes/s per node', formatNumber(medianOf(runs, bytesPerSecondPerNode)), 'with headers'],
+  );
+  if (runs[0].report.membership !== undefined) {
+    const time = medianOf(runs, ({ membership }) => (membership ? detectionTimeOf(membership) : Number.NaN));
+    const falseFailures = medianOf(runs, ({ membership }) => membership?.falseFailures ?? 0);
+    const value = Number.isNaN(time) ? 'no outage' : formatValue(time, ' ms');
+    figures.push(['Detection time', value, formatCount(falseFailures, 'false failure')]);
+  }
+  return figures;
+}
+
+/** Explains why diagrams are missing from a report. */
+function omissionNotes({ chartData, runs }: StrategyRuns): string[] {
+  if (chartData === undefined || runs[0].report.rumors === 0) return [];
+  const tree = `the propagation tree is not drawn for more than ${formatNumber(MAX_TREE_NODES)} nodes, or if a node on the first rumor's path lost its state`;
+  const map = `the network map is not drawn for more than ${formatNumber(MAX_MAP_NODES)} nodes`;
+  return [...(chartData.infection === undefined ? [tree] : []), ...(chartData.map === undefined ? [map] : [])];
+}
+
+/** Lists remarks on what the figures count. */
+export function notesSection(notes: readonly string[]): Section | undefined {
+  if (notes.length === 0) return undefined;
+  return { heading: 'Notes', isHalf: true, content: notes.map((note) => `<p>${escapeMarkup(note)}</p>`).join('') };
+}
+
+/** Reports whether the runs have an outcome. An emulated run without assertions, for example, has none. */
+function wasChecked(runs: StrategyRuns['runs']): boolean {
   return (
-    outcomeMarkup(strategy) + [overview, ...measurementNotes(strategy.runs)].map((line) => `<p>${line}</p>`).join('')
+    runs[0].assertionResults.length > 0 ||
+    runs.some((run) => run.result.reasons.length > 0) ||
+    totalCheckCounts(runs).size > 0
   );
 }
 
-/**
- * Renders the outcome and the failure reasons. Empty if nothing was checked, as in an emulated run without assertions.
- */
+/** Renders the outcome and the failure reasons. */
 function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
-  const { assertionResults, result } = runs[0];
-  const wasChecked =
-    assertionResults.length > 0 || runs.some((run) => run.result.reasons.length > 0) || totalCheckCounts(runs).size > 0;
-  if (!wasChecked) return '';
+  if (!wasChecked(runs)) return '';
   const all = formatCount(runs.length, 'run');
   const messages = {
     PASS: `PASS: all assertions held in ${passRate.passed} of ${all}.`,
@@ -81,11 +148,13 @@ function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
     INVALID: `INVALID: ${passRate.invalid} of ${all} failed while the machine was overloaded, so the result is unreliable.`,
   } as const;
   const outcome = outcomeOf(passRate);
-  const reasons = runs.flatMap((run) => run.result.reasons).slice(0, MAX_LISTED_REASONS);
-  const list =
-    reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
-  const remark = result.remark === undefined ? '' : ` Note: ${escapeMarkup(result.remark)}.`;
-  return `<p class="outcome ${outcome === 'PASS' ? 'passed' : 'failed'}">${messages[outcome]}${remark}</p>${list}`;
+  const reasons = runs.flatMap(({ seed, result }) =>
+    result.reasons.map((reason) => (runs.length > 1 ? `seed ${seed}: ${reason}` : reason)),
+  );
+  const omitted = reasons.splice(MAX_LISTED_REASONS).length;
+  if (omitted > 0) reasons.push(`and ${formatNumber(omitted)} more`);
+  const { remark } = runs[0].result;
+  return notice(outcome, `${messages[outcome]}${remark === undefined ? '' : ` Note: ${remark}.`}`, reasons);
 }
 
 export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
@@ -96,13 +165,17 @@ export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
     const failure = failures.find((each) => each.assertion === assertion);
     const passCount = runs.length - (failure?.failed.length ?? 0);
     const shown = failure?.first ?? { measured, seed: first.seed };
-    const result = failure === undefined ? 'passed' : 'failed';
-    return [assertion, result, `${passCount} of ${runs.length}`, shown.measured, String(shown.seed)];
+    const result = { markup: failure === undefined ? badge('PASS', 'passed') : badge('FAIL', 'failed') };
+    const counts = runs.length > 1 ? [`${passCount} of ${runs.length}`, String(shown.seed)] : [];
+    return [result, assertion, shown.measured, ...counts];
   });
-  return {
-    heading: 'Assertions',
-    content: htmlTable(['assertion', 'result', 'runs passed', 'measured', 'with seed'], rows),
-  };
+  const headers = [
+    'result',
+    'assertion',
+    'measured',
+    ...(runs.length > 1 ? ['runs passed', 'measured with seed'] : []),
+  ];
+  return { heading: 'Assertions', content: `<div class="words">${htmlTable(headers, rows)}</div>` };
 }
 
 /** Lists the protocol requirements that were checked and the nodes that violated them. */
@@ -124,7 +197,7 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
   });
   const violations = results.flatMap((result) => result.violations).slice(0, MAX_LISTED_VIOLATIONS);
   const content =
-    htmlTable(['requirement', 'description', 'checks passed', 'violated by'], rows) +
+    `<div class="words">${htmlTable(['requirement', 'description', 'checks passed', 'violated by'], rows)}</div>` +
     violations.map(violationMarkup).join('');
   return {
     heading: 'Protocol requirements',
@@ -150,7 +223,12 @@ export function machineSection({ runs }: StrategyRuns): Section | undefined {
     report.overloadReasons.length === 0
       ? 'The machine load was low enough for reliable timing checks.'
       : `The machine was overloaded: ${report.overloadReasons.map(escapeMarkup).join('; ')}.`;
-  return { heading: 'Machine', content: htmlTable(['', runs.length > 1 ? 'worst in any run' : ''], rows), caption };
+  return {
+    heading: 'Machine',
+    isHalf: true,
+    content: htmlTable(['', runs.length > 1 ? 'worst in any run' : ''], rows),
+    caption,
+  };
 }
 
 const MAX_LISTED_VIOLATIONS = 10;
@@ -165,7 +243,7 @@ function membershipSection({ runs }: StrategyRuns): Section | undefined {
   if (headers === undefined) return undefined;
   const caption =
     'The detection time is the longest time for which a node listed an unreachable member as alive. A false failure is a report about a member that was running and reachable.';
-  return { heading: 'Membership', caption, content: htmlTable(headers, rows) };
+  return { heading: 'Membership', isHalf: true, caption, content: htmlTable(headers, rows) };
 }
 
 /** Renders the custom metrics that the dissemination strategy recorded. */
@@ -181,14 +259,12 @@ export function customMetricsSection({ runs }: StrategyRuns): Section | undefine
   return {
     heading: 'Custom metrics',
     caption,
-    content: `${charts.join('')}${htmlTable(headers, rows)}`,
+    content: `<div class="beside">${charts.join('')}</div>${htmlTable(headers, rows)}`,
   };
 }
 
-function coverageSection({ runs }: StrategyRuns): Section {
-  const { rumors, actions } = runs[0].report;
-  const events: ChartEvent[] =
-    rumors === 1 ? actions.slice(0, 12).map(({ at, description }) => ({ at, label: description })) : [];
+function coverageSection({ runs }: StrategyRuns): Section | undefined {
+  if (runs.every(({ report }) => report.rumors === 0)) return undefined;
   const bound = metricDistribution(runs, 'lowerBoundMs').median;
   const band =
     runs.length > 1
@@ -196,23 +272,25 @@ function coverageSection({ runs }: StrategyRuns): Section {
       : '';
   return {
     heading: 'Coverage',
+    isHalf: true,
     caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
-    content: `<figure>${coverageChart(meanCoverageCurve(runs), bound, events)}</figure>${coverageTable(runs, bound)}`,
+    content: `<figure>${coverageChart([meanCoverageCurve(runs)], bound, CARD_SIZE)}</figure>${coverageTable(runs, bound)}`,
   };
 }
 
 function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
-  const times = ([10, 50, 90, 95, 99, 100] as const).map((percent) => {
+  const percents = [10, 50, 90, 95, 99, 100] as const;
+  const parts = runs.length > 1 ? (['p10', 'median', 'p90'] as const) : (['median'] as const);
+  const rows = percents.map((percent) => {
     const name = `timeTo${percent}` as const;
-    const { p10, p90 } = metricDistribution(runs, name);
-    return [`${percent}%`, formatMetric(name, p10), formatMedian(runs, name), formatMetric(name, p90)];
+    const over = metricDistribution(runs, name);
+    return [
+      `${percent}%`,
+      ...parts.map((part) => (part === 'median' ? formatMedian(runs, name) : formatMetric(name, over[part]))),
+    ];
   });
-  return htmlTable(['delivered', 'p10', 'median', 'p90'], times, [
-    'lower bound',
-    '',
-    formatMetric('lowerBoundMs', bound),
-    '',
-  ]);
+  const bounds = parts.map((part) => (part === 'median' ? formatMetric('lowerBoundMs', bound) : ''));
+  return htmlTable(['delivered', ...(runs.length > 1 ? parts : ['time'])], rows, ['lower bound', ...bounds]);
 }
 
 /**
@@ -244,41 +322,68 @@ function trafficSection({ runs, summary }: StrategyRuns): Section {
       ? 'Nothing was delivered.'
       : `Rumors per delivery: ${formatMedian(runs, 'rumorsPerDelivery')} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatMedian(runs, 'redundancy')}.`;
   const table = htmlTable(['kind', 'packets', 'bytes', 'bytes with headers'], rows);
-  return { heading, caption, content: `<figure>${barChart(heading, bars)}</figure>${table}` };
+  return {
+    heading,
+    caption,
+    isHalf: true,
+    content: `<figure>${barChart(heading, bars, { width: CARD_SIZE.width, marginLeft: 110, marginRight: 50 })}</figure>${table}`,
+  };
 }
 
 function loadSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData === undefined) return undefined;
-  const chart = histogramChart('Histogram of packets sent per node', 'packets sent per node', chartData.load);
-  return { heading: 'Load per node', caption: 'Measured in the first run.', content: `<figure>${chart}</figure>` };
+  const chart = histogramChart(
+    'Histogram of packets sent per node',
+    'packets sent per node',
+    chartData.load,
+    CARD_SIZE,
+  );
+  return {
+    heading: 'Load per node',
+    isHalf: true,
+    caption: 'Measured in the first run.',
+    content: `<figure>${chart}</figure>`,
+  };
 }
 
 function hopsSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData === undefined || chartData.hops.length === 0) return undefined;
-  const chart = histogramChart('Histogram of hops per delivery', 'hops from the origin', chartData.hops);
-  return { heading: 'Delivery hops', caption: 'Measured in the first run.', content: `<figure>${chart}</figure>` };
+  const chart = histogramChart('Histogram of hops per delivery', 'hops from the origin', chartData.hops, CARD_SIZE);
+  return {
+    heading: 'Delivery hops',
+    isHalf: true,
+    caption: 'Measured in the first run.',
+    content: `<figure>${chart}</figure>`,
+  };
 }
 
 function infectionSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData?.infection === undefined) return undefined;
   const { rumor, tree } = chartData.infection;
   const caption = `Propagation of rumor ${escapeMarkup(rumor)} in the first run. The origin is at the center, each ring is one hop, and paler nodes received the rumor later.`;
-  return { heading: 'Propagation tree', caption, content: `<figure>${renderInfectionTree(tree)}</figure>` };
+  return {
+    heading: 'Propagation tree',
+    isHalf: true,
+    caption,
+    content: `<figure>${renderInfectionTree(tree)}</figure>`,
+  };
 }
 
-function mapSection({ chartData }: StrategyRuns): Section | undefined {
-  if (chartData?.map === undefined) return undefined;
+function mapSection({ chartData, runs }: StrategyRuns): Section | undefined {
+  if (chartData?.map === undefined || runs[0].report.rumors === 0) return undefined;
   const caption =
     'The network at the end of the first run. Paler nodes took longer to receive all rumors. A red ring marks a node that is missing a rumor.';
   return {
     heading: 'Network',
+    isHalf: true,
     caption,
     content: `<figure>${renderNetworkMap(chartData.map.nodes, chartData.map.links)}</figure>`,
   };
 }
 
-export function graphSection({ runs: [run] }: StrategyRuns): Section {
-  if (run.report.graph === undefined) throw new Error('an HTML report needs runs with shouldMeasureGraph');
+/** Describes the initial topology. A self-organizing cluster has none. */
+export function graphSection({ runs: [run] }: StrategyRuns): Section | undefined {
+  if (run.report.graph === undefined) return undefined;
   const { nodes, links, degree, components, largestComponent, diameter, radius, meanDistance, clustering } =
     run.report.graph;
   const rows = [
@@ -295,6 +400,7 @@ export function graphSection({ runs: [run] }: StrategyRuns): Section {
   ];
   return {
     heading: 'Topology',
+    isHalf: true,
     caption: 'Measured at the start of the first run.',
     content: htmlTable(['metric', 'value'], rows),
   };
@@ -308,7 +414,7 @@ export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
   if (all.length === 1) return undefined;
   const rows = all.map(({ report, result }) => [
     String(report.seed),
-    result.outcome,
+    { markup: badge(result.outcome) },
     ...(['timeTo100', 'residue', 'packetsPerDelivery', 'maxHops'] as const).map((name) =>
       formatMetric(name, getMetric(report, name)),
     ),
@@ -327,13 +433,13 @@ export function filesSection({ scenario }: StrategyRuns, { files }: Provenance):
     .join('');
   return {
     heading: 'Files',
-    content: `${files.map(fileMarkup).join('')}<ul>${remarks}</ul>`,
+    content: `${files.map(fileMarkup).join('')}${remarks && `<ul>${remarks}</ul>`}`,
     caption: 'Use these input files to reproduce the runs.',
   };
 }
 
 function fileMarkup({ path, bytes, sha256, text }: SourceFile): string {
-  const title = `${escapeMarkup(path)}, ${formatNumber(bytes)} bytes, SHA-256 <code>${sha256}</code>`;
+  const title = `${escapeMarkup(path)} <span class="quiet">${formatNumber(bytes)} bytes, SHA-256 <code>${sha256}</code></span>`;
   return text === undefined
     ? `<p>${title}</p>`
     : `<details><summary>${title}</summary><pre>${escapeMarkup(text)}</pre></details>`;

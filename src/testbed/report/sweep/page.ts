@@ -1,12 +1,21 @@
 // The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter. A
 // sortable table lists all combinations.
 
-import { formatCount } from '../../../core/format.js';
+import { formatCount, formatNumber } from '../../../core/format.js';
+import { formatNames } from '../../scenario/node-patterns.js';
 import { type MedianPoint, medianCharts } from '../charts/medians.js';
 import { renderSymbol } from '../charts/plot.js';
 import { MAX_SERIES } from '../charts/theme.js';
 import { escapeMarkup, formatValue } from '../format.js';
-import { htmlPage, provenanceMarkup, type Section, type SortableRow, sortableTable } from '../html/page.js';
+import {
+  htmlPage,
+  type KeyFigure,
+  keyFigures,
+  notice,
+  type Section,
+  type SortableRow,
+  sortableTable,
+} from '../html/page.js';
 import {
   type CombinationMedians,
   type DisplayedMetric,
@@ -21,18 +30,25 @@ export function sweepPage(sweep: SweepMedians): string {
   const layout = layOutCharts(sweep.parameters);
   const measures = selectDisplayedMetrics(sweep);
   const chartSections = layout === undefined ? [] : measures.map((measure) => metricSection(sweep, layout, measure));
-  return htmlPage(sweep.title, leadMarkup(sweep), [...chartSections, tableSection(sweep, measures)]);
-}
-
-function leadMarkup({ combinations, provenance }: SweepMedians): string {
+  const { combinations, parameters, provenance } = sweep;
   const runs = combinations.reduce((sum, each) => sum + each.runs, 0);
   const failed = combinations.reduce((sum, { rate }) => sum + rate.failed, 0);
-  const outcome =
-    failed === 0 ? '' : ` <span class="failed">${formatCount(failed, 'run')} failed (see runs.csv).</span>`;
-  const overview = `${formatCount(runs, 'run')} across ${formatCount(combinations.length, 'parameter combination')}.${outcome}`;
-  const explanation =
-    'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.';
-  return `<p>${overview} ${explanation}</p>${provenanceMarkup(provenance)}`;
+  const figures = keyFigures([
+    ['Runs', formatNumber(runs), `${formatNumber(failed)} failed`],
+    ['Combinations', formatNumber(combinations.length), `of ${formatCount(parameters.length, 'parameter')}`],
+    ...parameters.map(
+      ({ name, values }): KeyFigure => [name, formatCount(values.length, 'value'), formatNames(values)],
+    ),
+  ]);
+  return htmlPage({
+    kind: 'Parameter sweep',
+    title: sweep.title,
+    subtitle:
+      'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.',
+    lead: (failed === 0 ? '' : notice('FAIL', `${formatCount(failed, 'run')} failed (see runs.csv).`)) + figures,
+    sections: [...chartSections, tableSection(sweep, measures)],
+    provenance,
+  });
 }
 
 function tableSection({ parameters, combinations }: SweepMedians, measures: readonly DisplayedMetric[]): Section {
@@ -45,7 +61,7 @@ function tableSection({ parameters, combinations }: SweepMedians, measures: read
   return {
     heading: 'All medians',
     caption: 'The 95% confidence interval is shown below each median. Click a column heading to sort.',
-    content: `<div class="scroll" tabindex="0">${sortableTable(columns, rows)}</div>`,
+    content: sortableTable(columns, rows),
   };
 }
 
@@ -88,6 +104,7 @@ function metricSection(sweep: SweepMedians, layout: ChartLayout, measure: Displa
   );
   return {
     heading: capitalize(measure.title),
+    isHalf: panels.size === 1,
     ...(!isReached && {
       caption: 'A hollow marker at the top edge means that at least half of the runs never reached the target.',
     }),
