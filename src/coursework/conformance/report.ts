@@ -39,6 +39,7 @@ export function formatConformanceReport(
   const { failures, requirements } = result;
   const failed = getFailedResults(requirements);
   const shown = isVerbose ? failed : failed.slice(0, MAX_DETAILED_FAILURES);
+  const warnings = requirements.filter(({ state }) => state === 'warning');
   const table = isVerbose ? requirementTable(requirements) : sectionLines(requirements);
   return [
     ...failures.flatMap(failureLines),
@@ -46,8 +47,8 @@ export function formatConformanceReport(
     ...table,
     ...(table.length === 0 ? [] : [[span('')]]),
     countLine(requirements),
-    ...hiddenEvidence(failed.slice(shown.length)),
-    ...warningsLine(requirements),
+    ...listLine('also failed', failed.slice(shown.length), ' (use --verbose for details)'),
+    ...listLine('warnings', warnings, ': not required by the course (use --strict to treat warnings as failures)'),
     ...untestedLine(result),
     [span('next        ', 'bold'), span(suggestNextStep(result))],
   ];
@@ -63,10 +64,7 @@ function violationLines(
   isVerbose: boolean,
   command: string | undefined,
 ): readonly Line[] {
-  const head: Line = [
-    span('FAILED  ', 'cut'),
-    span(`${requirement}  ${description || sectionLink(requirement)}`, 'bold'),
-  ];
+  const head: Line = [span('FAILED  ', 'cut'), span(`${requirement}  ${description}`, 'bold')];
   const lines =
     evidence === undefined
       ? []
@@ -92,22 +90,10 @@ function countLine(results: readonly RequirementResult[]): Line {
   ];
 }
 
-function hiddenEvidence(hidden: readonly RequirementResult[]): readonly Line[] {
-  if (hidden.length === 0) return [];
-  const names = hidden.map(({ requirement }) => requirement).join(' ');
-  return [[span('also failed ', 'bold'), span(`${names} (use --verbose for details)`)]];
-}
-
-function warningsLine(results: readonly RequirementResult[]): readonly Line[] {
-  const names = results.flatMap(({ requirement, state }) => (state === 'warning' ? requirement : [])).join(' ');
-  return names === ''
-    ? []
-    : [
-        [
-          span('warnings    ', 'bold'),
-          span(`${names}: not required by the course (use --strict to treat warnings as failures)`),
-        ],
-      ];
+/** Returns a labeled line that lists the requirements' IDs, followed by `hint`. Returns no line if there are none. */
+function listLine(label: string, results: readonly RequirementResult[], hint: string): readonly Line[] {
+  const names = results.map(({ requirement }) => requirement).join(' ');
+  return names === '' ? [] : [[span(label.padEnd(12), 'bold'), span(`${names}${hint}`)]];
 }
 
 /**
@@ -319,7 +305,7 @@ function entryLines({ kind, peer, text, summary, hex = '', ...entry }: EvidenceE
   if (kind === 'client') return [`client    ${at}  ${text}`];
   const direction = kind === 'sent' ? `from ${peer}` : `to ${peer}`;
   return [
-    `${(kind === 'sent' ? 'sent' : 'received').padEnd(10)}${at}  ${direction}  ${summary}`,
+    `${kind.padEnd(10)}${at}  ${direction}  ${summary}`,
     `          ${' '.repeat(at.length)}  ${truncateHex(hex)}`,
   ];
 }

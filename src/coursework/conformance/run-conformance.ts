@@ -202,15 +202,15 @@ function computeRequirementResult(
     });
   const checkedBy = results.filter(({ check, passed }) => requirement in check.requirements && passed.has(requirement));
   const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
-  if (checkedBy.length > 0 || passedPassively(requirement, results))
-    return { requirement, state: 'passed', description, note, evidence: undefined };
+  const passedPassively = requirement in PASSIVELY_CHECKED_REQUIREMENTS && !wasSilent(requirement, results);
+  if (checkedBy.length > 0 || passedPassively) return { requirement, state: 'passed', description, note };
   return createSkippedResult(requirement, description, getSkipReason(requirement, results));
 }
 
 type Unchecked = NonNullable<CheckAttempt['unchecked']>;
 
 function createSkippedResult(requirement: Requirement, description: string, unchecked: Unchecked): RequirementResult {
-  return { requirement, state: 'skipped', description, ...unchecked, evidence: undefined };
+  return { requirement, state: 'skipped', description, ...unchecked };
 }
 
 /**
@@ -219,14 +219,6 @@ function createSkippedResult(requirement: Requirement, description: string, unch
  */
 function wasInterruptedByFailure(requirement: Requirement, { check, failures, passed }: CheckResult): boolean {
   return failures.length > 0 && requirement in check.requirements && !passed.has(requirement);
-}
-
-/**
- * Returns whether the requirement is checked passively and the node produced the traffic or output needed to check it.
- */
-function passedPassively(requirement: Requirement, results: readonly CheckResult[]): boolean {
-  if (!(requirement in PASSIVELY_CHECKED_REQUIREMENTS)) return false;
-  return !wasSilent(requirement, results);
 }
 
 /** Returns whether the node printed no known line (for an output requirement) or sent no datagram in these checks. */
@@ -294,7 +286,8 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
     await harness.start();
     await check.run(harness);
     harness.checkRunning();
-    return createAttempt(check, harness, { passed: new Set(Object.keys(check.requirements) as Requirement[]) });
+    harness.markPassed(...(Object.keys(check.requirements) as Requirement[]));
+    return createAttempt(check, harness, {});
   } catch (error) {
     const entries = harness.transcript;
     if (error instanceof InconclusiveError) {
@@ -325,8 +318,6 @@ async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
 
 /** Describes how an attempt ended. */
 interface CheckOutcome {
-  /** Requirements that passed. Defaults to the requirements that the check has marked as passed so far. */
-  readonly passed?: ReadonlySet<Requirement>;
   readonly violation?: readonly [Requirement, CheckEvidence] | undefined;
   readonly unchecked?: CheckAttempt['unchecked'];
   /** Time window of a timing violation, in milliseconds. Omitted if the violation does not depend on timing. */
@@ -337,9 +328,9 @@ interface CheckOutcome {
 function createAttempt(
   { setup, requirements }: Check,
   harness: Harness,
-  { passed = harness.passed, violation, unchecked, window = Infinity }: CheckOutcome,
+  { violation, unchecked, window = Infinity }: CheckOutcome,
 ): CheckAttempt {
-  const { transcript: entries, failures, hasStarted, lag } = harness;
+  const { transcript: entries, passed, failures, hasStarted, lag } = harness;
   const hasUnusualInput = setup?.hasUnusualInput === true;
   const found = [...findPassiveViolations(harness, hasUnusualInput), ...(violation === undefined ? [] : [violation])];
   const violations = new Map<Requirement, CheckEvidence>();
