@@ -165,7 +165,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const missingPlaceholders = Object.keys(placeholders).flatMap((each) =>
     clients.some((client) => !client.has(each)) ? `{${each}}` : [],
   );
-  if (missingPlaceholders.length > 0 && grading.conformance !== undefined)
+  if (missingPlaceholders.length > 0 && grading.checks.length > 0)
     io.err(
       `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped without penalty\n`,
     );

@@ -195,10 +195,10 @@ test('the grader keeps the results of completed runs if a later run fails to sta
   const program = { ...PEERSTER_AS_EXTERNAL, node };
   const scenario = { ...parseNetworkFile('nodes: 1', 'network.yaml'), programs: [{ nodes: ['*'], program }] };
   const networks = [{ name: 'one', scenario, seed: 1, runs: 3 }];
-  writeWorkerFile(directory, 'job', { networks, conform: undefined, year: undefined, program });
+  writeWorkerFile(directory, 'job', { networks, checks: [], year: undefined, program });
   await runWorker(directory, new AbortController().signal);
   const { failure, networks: results } = readWorkerFile(directory, 'observed');
-  expect([failure, results]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
+  expect([failure, results]).toMatchObject([undefined, [{ startFailure: expect.any(String), runs: [{ seed: 1 }] }]]);
 });
 
 /** Grades a single submission with the given build and start commands, and returns the result. */

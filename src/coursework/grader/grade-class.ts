@@ -21,7 +21,8 @@ import {
   selectRelevantEntries,
   sortByGuideOrder,
 } from '../conformance/report.js';
-import type { Requirement, SkipReason } from '../conformance/requirement.js';
+import type { Requirement } from '../conformance/requirement.js';
+import type { CheckEvidence, EvidenceEntry, RequirementResult } from '../conformance/run-conformance.js';
 import {
   type GradingConfig,
   type GradingScenario,
@@ -61,9 +62,6 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
     ...scoreRequirements(requirements),
   ];
   const withFiles = (each: GradeFailure) => ({ ...each, command: withOverlay(each.command, result.overlayRoot) });
-  const startCommand = grading.networks[0]
-    ? networkCommand(grading, grading.networks[0].name)
-    : conformCommand(grading);
   const unexplained = requirements.filter((each) => findCause(each, result) === undefined);
   const withoutPoints = (explanation: string) => ({
     result,
@@ -81,7 +79,7 @@ function computeGrade(given: GradingConfig, result: SubmissionResult): Omit<Grad
     return {
       ...withoutPoints('the submission failed to build or start'),
       total: 0,
-      failures: [withFiles(createProgramFailure(result.failure, [], grading.maxPoints, startCommand))],
+      failures: [withFiles(createProgramFailure(result.failure, [], grading.maxPoints, startCommand(grading)))],
       reviewNotes: [],
     };
   return {
@@ -139,24 +137,17 @@ function getReviewNotes(
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly string[] {
+  // A check that an earlier violation hid has no `reason`. It needs no review, because regrading would not change it.
   const excused = requirements.filter(
-    ({ outcome, points, check }) =>
-      outcome === 'untested' && points > 0 && (check === undefined || GRADER_SKIP_REASONS.has(check.reason?.kind)),
+    ({ outcome, points, check }) => outcome === 'untested' && points > 0 && (!check || check.reason !== undefined),
   );
   return [
-    ...networks.flatMap(({ name }) => getNetworkReviewNote(name, result) ?? []),
+    ...networks.flatMap((network) => getNetworkReviewNote(network, result) ?? []),
     ...groupBy(excused, 'note').map(
       ([note, group]) => `no points were deducted for ${joinIds(group)}, which could not be tested: ${note}`,
     ),
   ];
 }
-
-/** Reasons for skipping a check that the instructor can fix. */
-const GRADER_SKIP_REASONS: ReadonlySet<SkipReason['kind'] | undefined> = new Set([
-  'machine-busy',
-  'no-client',
-  'no-placeholder',
-]);
 
 /** The grades of a class, sorted by submission name, and the configuration that produced them. */
 export interface ClassGrades {
@@ -200,7 +191,8 @@ export function formatFailureTitle({ title, cost }: GradeFailure): string {
 
 /** Formats a deduction, for example `−2.5 points`. */
 export function formatCost(cost: number): string {
-  return cost === 0 ? 'no points deducted' : `−${formatPoints(cost)} ${cost === 1 ? 'point' : 'points'}`;
+  const amount = formatPoints(cost);
+  return cost === 0 ? 'no points deducted' : `−${amount} ${amount === '1' ? 'point' : 'points'}`;
 }
 
 /** Class-wide statistics for a requirement that at least one submission failed. */
@@ -252,19 +244,19 @@ function getProgramFailures(
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly GradeFailure[] {
-  const inNetworks = grading.networks.flatMap(({ name, points, scenario, seed }) => {
-    const { reasons, all, valid } = getNetworkRuns(result, name);
-    const unstarted = reasons.map((message) => ({ message, seed: seed + all, score: 0 }));
+  const inNetworks = grading.networks.flatMap((network) => {
+    const { startFailure, all, valid, pointsPerRun } = getNetworkRuns(result, network);
+    const unstarted = startFailure === undefined ? [] : [{ message: startFailure, seed: network.seed + all, score: 0 }];
     const crashed = valid.filter(hasProgramFailure).map((run) => ({
       message: run.result.failures.join('\n'),
       seed: run.seed,
-      score: scoreRun(run, scenario),
+      score: scoreRun(run, network.scenario),
     }));
     return [...unstarted, ...crashed].map((run) => ({
       message: run.message,
-      where: `network ${name} with seed ${run.seed}`,
-      cost: (points * (1 - run.score)) / (valid.length + reasons.length),
-      command: networkCommand(grading, name, run.seed),
+      where: `network ${network.name} with seed ${run.seed}`,
+      cost: pointsPerRun * (1 - run.score),
+      command: networkCommand(grading, network, run.seed),
     }));
   });
   const inChecks = (result.conformance?.failures ?? []).map((message) => {
@@ -303,10 +295,8 @@ function findCause({ outcome, note, check }: RequirementGrade, { conformance }: 
   );
 }
 
-type Evidence = NonNullable<CheckedRequirement['evidence']>;
-
-/** Maximum number of occurrences to list for one violated requirement. */
-const MAX_LISTED_VIOLATIONS = 5;
+/** Maximum number of occurrences to list for one problem. */
+const MAX_LISTED_OCCURRENCES = 5;
 
 /**
  * Returns one failure for each violated requirement, in the order of docs/guides/write-a-node, followed by the failures
@@ -318,10 +308,9 @@ function getRequirementFailures(
 ): readonly GradeFailure[] {
   const failed = sortByGuideOrder(requirements.filter(({ outcome }) => outcome === 'failed'));
   const problems = failed.map(({ requirement, statement, cost, check, violations }): GradeFailure => {
-    const [first] = violations;
     const occurrences = violations.map(
       ({ network, seed, violation: { node, description, at } }) =>
-        `${network}, seed ${seed}: ${node} ${description} (${formatSeconds(at)})`,
+        `${network.name}, seed ${seed}: ${node} ${description} (${formatSeconds(at)})`,
     );
     const problem = {
       title: `${requirement} failed: ${statement}`,
@@ -334,9 +323,9 @@ function getRequirementFailures(
         ...describeEvidence(requirement, check.evidence),
         command: conformCommand(grading, getRetestSelection(check), check.state === 'warning'),
       };
-    const command =
-      first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
-    return { ...problem, evidence: first === undefined ? [] : listEvidence(first.violation), command };
+    // A failed check always has evidence, so this requirement failed in a network.
+    const { network, seed, violation } = violations[0] as NetworkViolation;
+    return { ...problem, evidence: listEvidence(violation), command: networkCommand(grading, network, seed) };
   });
   return [...problems, ...getPreventedFailures(grading, requirements)];
 }
@@ -352,16 +341,21 @@ function getPreventedFailures(
     details: group.map(({ requirement, statement }) => `${requirement}: ${statement}`),
     evidence: [],
     cost: sumCosts(group),
-    command: conformCommand(grading, joinIds(group, ',')),
+    command: group.every(({ requirement }) => requirement in UNCHECKED_REQUIREMENTS)
+      ? startCommand(grading)
+      : conformCommand(grading, joinIds(group, ',')),
   }));
 }
 
 function truncateOccurrences(occurrences: readonly string[]): readonly string[] {
-  const more = occurrences.length - MAX_LISTED_VIOLATIONS;
-  return more <= 0 ? occurrences : [...occurrences.slice(0, MAX_LISTED_VIOLATIONS), `… and ${more} more`];
+  const more = occurrences.length - MAX_LISTED_OCCURRENCES;
+  return more <= 0 ? occurrences : [...occurrences.slice(0, MAX_LISTED_OCCURRENCES), `… and ${more} more`];
 }
 
-function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<GradeFailure, 'expected' | 'evidence'> {
+function describeEvidence(
+  requirement: Requirement,
+  evidence: CheckEvidence,
+): Pick<GradeFailure, 'expected' | 'evidence'> {
   const { expected, summary, actual, entries } = evidence;
   const last = entries.at(-1)?.at ?? 0;
   const shown = selectRelevantEntries(requirement, evidence);
@@ -377,7 +371,7 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Gr
   };
 }
 
-function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidence['entries'][number]): EvidenceItem {
+function describeEntry({ at, kind, peer = '', summary, text = '', hex }: EvidenceEntry): EvidenceItem {
   if (kind === 'line' || kind === 'client')
     return { at, actor: kind === 'line' ? 'the node printed' : 'client command', content: text };
   const actor = kind === 'sent' ? `${peer} -> the node` : `the node -> ${peer}`;
@@ -389,8 +383,8 @@ function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidenc
  * are the details. Runs in which a program failed are left to `getProgramFailures`.
  */
 function getNetworkFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
-  return grading.networks.flatMap(({ name, points, scenario }) => {
-    const { valid, reasons } = getNetworkRuns(result, name);
+  return grading.networks.flatMap((network) => {
+    const { valid, pointsPerRun } = getNetworkRuns(result, network);
     const runs = valid.filter((run) => !hasProgramFailure(run));
     const failures = findFailedAssertions(runs).flatMap(({ assertion, failed }) =>
       failed.map(({ seed, measured }) => ({
@@ -404,12 +398,11 @@ function getNetworkFailures(grading: GradingConfig, result: SubmissionResult): r
       ({ requirement, node, description }) => `possible cause (${requirement}): ${node} ${description}`,
     );
     return {
-      title: `network ${name}: ${first.text}`,
+      title: `network ${network.name}: ${first.text}`,
       details: [...truncateOccurrences(hints), ...others.map(({ text }) => text)],
       evidence: [],
-      cost:
-        runs.reduce((sum, run) => sum + points - points * scoreRun(run, scenario), 0) / (valid.length + reasons.length),
-      command: networkCommand(grading, name, first.seed),
+      cost: pointsPerRun * runs.length - pointsPerRun * sumScores(runs, network.scenario),
+      command: networkCommand(grading, network, first.seed),
     };
   });
 }
@@ -419,10 +412,14 @@ function getProgramOptions({ commands = {} }: GradingConfig) {
   return { directory: '.', ...commands, build: commands.build ?? (commands.node === undefined ? undefined : 'auto') };
 }
 
+/** Returns the command that builds and starts a submission: the first network, or else the conformance checks. */
+function startCommand(grading: GradingConfig): string {
+  return grading.networks[0] ? networkCommand(grading, grading.networks[0]) : conformCommand(grading);
+}
+
 /** Returns the command that reruns a network in the submission's directory. The command contains the network file. */
-function networkCommand(grading: GradingConfig, name: string, seed?: number): string {
-  const network = grading.networks.find((each) => each.name === name) as GradingScenario;
-  const options = formatOptions({ seed: seed ?? network.seed, ...getProgramOptions(grading) });
+function networkCommand(grading: GradingConfig, network: GradingScenario, seed = network.seed): string {
+  const options = formatOptions({ seed, ...getProgramOptions(grading) });
   return `printf %s ${formatShellWord(network.files[0].text)} | peerster network run -${options}`;
 }
 
@@ -478,8 +475,8 @@ export interface SubmissionResult {
 export interface NetworkResult {
   /** Name of the network in the grading file. */
   readonly name: string;
-  /** Errors that prevented a run, for example nodes that failed to start. No further runs were attempted. */
-  readonly reasons?: readonly string[];
+  /** Error that prevented a run, for example a node that failed to start. No further runs were attempted. */
+  readonly startFailure?: string;
   readonly runs: readonly NetworkRun[];
 }
 
@@ -510,45 +507,46 @@ export function isInvalidatedByOverload({ result: { outcome, machine } }: Pick<N
 
 /**
  * Returns a submission's runs in one network: the total number of runs (`all`), the runs that were not invalidated by
- * overload (`valid`), and the errors that prevented further runs (`reasons`). Inconclusive assertions in the valid runs
- * are marked as passed.
+ * overload (`valid`), and the error that prevented the next run (`startFailure`). The valid runs and the prevented run
+ * are each worth `pointsPerRun`. Inconclusive assertions in the valid runs are marked as passed.
  */
-function getNetworkRuns({ networks }: SubmissionResult, network: string) {
-  const { runs = [], reasons = [] } = networks.find(({ name }) => name === network) ?? {};
+function getNetworkRuns({ networks }: SubmissionResult, network: GradingScenario) {
+  const { runs = [], startFailure } = networks.find(({ name }) => name === network.name) ?? {};
   const valid = runs
     .filter((run) => !isInvalidatedByOverload(run))
     .map((run) => ({
       ...run,
       assertionResults: run.assertionResults.map((each) => (each.isInconclusive ? { ...each, passed: true } : each)),
     }));
-  return { reasons, all: runs.length, valid };
+  const pointsPerRun = network.points / (valid.length + (startFailure === undefined ? 0 : 1));
+  return { startFailure, all: runs.length, valid, pointsPerRun };
 }
 
-/**
- * Scores a submission in one network. All valid runs have equal weight, and a run that failed to start earns nothing.
- * Requirement violations in these runs are scored separately.
- */
-function scoreNetwork({ name, points, scenario }: GradingScenario, result: SubmissionResult): GradedPart {
-  const { reasons, valid: runs } = getNetworkRuns(result, name);
-  const count = runs.length + reasons.length;
-  if (count === 0) return { name, points, earned: points, explanation: getNetworkReviewNote(name, result) ?? '' };
-  const earned = (points * runs.reduce((sum, run) => sum + scoreRun(run, scenario), 0)) / count;
-  return {
-    name,
-    points,
-    earned,
-    explanation: reasons[0] === undefined ? explainRuns(runs, scenario) : summarizeFailure(reasons[0]),
-  };
+/** Scores a submission in one network. All valid runs have equal weight, and a run that failed to start earns nothing. */
+function scoreNetwork(network: GradingScenario, result: SubmissionResult): GradedPart {
+  const { name, points, scenario } = network;
+  const { startFailure, valid, pointsPerRun } = getNetworkRuns(result, network);
+  const score = sumScores(valid, scenario);
+  if (startFailure !== undefined)
+    return { name, points, earned: pointsPerRun * score, explanation: summarizeFailure(startFailure) };
+  if (valid.length === 0)
+    return { name, points, earned: points, explanation: getNetworkReviewNote(network, result) ?? '' };
+  return { name, points, earned: points * (score / valid.length), explanation: explainRuns(valid, scenario) };
+}
+
+function sumScores(runs: readonly NetworkRun[], scenario: Scenario): number {
+  return runs.reduce((sum, run) => sum + scoreRun(run, scenario), 0);
 }
 
 /**
  * Returns a note for the instructor if some of a network's runs are missing, invalid or inconclusive. Otherwise,
  * returns undefined.
  */
-function getNetworkReviewNote(name: string, result: SubmissionResult): string | undefined {
-  const { reasons, all, valid } = getNetworkRuns(result, name);
+function getNetworkReviewNote(network: GradingScenario, result: SubmissionResult): string | undefined {
+  const { name } = network;
+  const { startFailure, all, valid } = getNetworkRuns(result, network);
   const invalid = all - valid.length;
-  if (reasons.length > 0) return undefined;
+  if (startFailure !== undefined) return undefined;
   if (all === 0) return `network ${name} was not run and counts as passed`;
   const unknown = valid
     .flatMap(({ assertionResults }) => assertionResults)
@@ -571,8 +569,8 @@ function getNetworkReviewNote(name: string, result: SubmissionResult): string | 
  * or two randomly lost messages would cost half of the points.
  */
 function scoreRun(run: NetworkRun, scenario: Scenario): number {
-  const { assertionResults, result } = run;
-  const crashes = result.failures.length > 0 ? 1 : 0;
+  const { assertionResults } = run;
+  const crashes = hasProgramFailure(run) ? 1 : 0;
   if (crashes === 0 && assertionResults.every(({ passed }) => passed)) return 1;
   return (
     (1 - (getPenalizedAssertions(run, scenario).length + crashes) / (assertionResults.length + crashes)) *
@@ -637,15 +635,13 @@ export interface RequirementGrade {
   /** Points deducted, which is either 0 or `points`. */
   readonly cost: number;
   /** Result from `peerster conform`, or undefined if the conformance run did not include this requirement. */
-  readonly check: CheckedRequirement | undefined;
+  readonly check: RequirementResult | undefined;
   /** Violations that were observed in network runs, in the order of the networks in the grading file. */
   readonly violations: readonly NetworkViolation[];
 }
 
-type CheckedRequirement = ConformanceReport['requirements'][number];
-
 interface NetworkViolation {
-  readonly network: string;
+  readonly network: GradingScenario;
   readonly seed: number;
   readonly violation: Violation;
 }
@@ -657,7 +653,7 @@ interface NetworkViolation {
 function gradeRequirements(grading: GradingConfig, result: SubmissionResult): readonly RequirementGrade[] {
   const { requiredIds } = COURSES_BY_YEAR[grading.year ?? 2018];
   const seen = collectViolations(grading, result);
-  const runs = grading.networks.flatMap(({ name }) => getNetworkRuns(result, name).valid);
+  const runs = grading.networks.flatMap((network) => getNetworkRuns(result, network).valid);
   return REQUIREMENTS.flatMap((requirement) => {
     const check = result.conformance?.requirements.find((each) => each.requirement === requirement);
     const violations = seen.filter(({ violation }) => violation.requirement === requirement);
@@ -671,7 +667,7 @@ function gradeRequirements(grading: GradingConfig, result: SubmissionResult): re
 }
 
 function collectViolations({ networks }: GradingConfig, result: SubmissionResult): readonly NetworkViolation[] {
-  return networks.flatMap(({ name: network }) =>
+  return networks.flatMap((network) =>
     getNetworkRuns(result, network).valid.flatMap(({ seed, result: { violations } }) =>
       violations.map((violation) => ({ network, seed, violation })),
     ),

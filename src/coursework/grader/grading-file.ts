@@ -25,17 +25,11 @@ import type { Overlay } from './overlay.js';
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
 export interface GradingConfig {
   readonly name: string;
-  /**
-   * Year of the EPFL course, as in `peerster conform --profile`. If undefined, both 2018 and 2019 behavior is accepted,
-   * with timeouts of 1 s.
-   */
+  /** Year of the EPFL course, as in `peerster conform --profile`. If undefined, the checks follow the 2018 course. */
   readonly year: CourseYear | undefined;
   readonly networks: readonly GradingScenario[];
-  /**
-   * The conformance checks to run, or undefined to run none. `only` includes every requirement that carries points, and
-   * is undefined if all requirements are checked.
-   */
-  readonly conformance: { readonly only: readonly Requirement[] | undefined } | undefined;
+  /** Requirements for which to run conformance checks, including every requirement that carries points. */
+  readonly checks: readonly Requirement[];
   /** Points of each requirement that the grading file lists, either directly or through its section. */
   readonly requirements: ReadonlyMap<Requirement, number>;
   /** Requirements that count as passed for every submission. */
@@ -439,13 +433,12 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>, context:
 
   const { conformance: feedback = isDefault && usesPeersterProtocol } = parsed;
   const selected = feedback === true ? assigned : (feedback || []).flatMap(selectRequirements);
-  const only = REQUIREMENTS.filter((requirement) => selected.includes(requirement) || requirements.has(requirement));
   const graded = {
     name: parsed.name ?? 'Grades',
     year: year ?? (isDefault ? 2018 : undefined),
     networks:
       parsed.networks ?? parseGradingFile(defaultGradingFile(year, homework), 'the default grading', () => '').networks,
-    conformance: only.length === 0 ? undefined : { only: only.length < REQUIREMENTS.length ? only : undefined },
+    checks: REQUIREMENTS.filter((requirement) => selected.includes(requirement) || requirements.has(requirement)),
     requirements,
     waived: new Set(parsed.waive?.flatMap(selectRequirements)),
     programs: parsed.programs ?? [],
@@ -493,7 +486,7 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
 }
 
 function* findProblems(grading: GradingConfig): Generator<ScenarioProblem> {
-  const { maxPoints, rounding, conformance, year } = grading;
+  const { maxPoints, rounding, checks, year } = grading;
   const all = sumPoints(grading);
   if (all === 0)
     yield {
@@ -508,7 +501,7 @@ function* findProblems(grading: GradingConfig): Generator<ScenarioProblem> {
       where: grading,
       message: `rounding (${rounding}) must not exceed maxPoints (${maxPoints})`,
     };
-  if (conformance !== undefined && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol)
+  if (checks.length > 0 && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol)
     yield {
       where: grading,
       message: `peerster conform supports the 2018 and 2019 protocols, not ${year}; remove "conformance" and "requirements"`,

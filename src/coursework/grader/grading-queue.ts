@@ -166,10 +166,7 @@ interface InconclusiveParts {
   readonly conformance: boolean;
 }
 
-function findInconclusiveParts({
-  networks,
-  conformance,
-}: Pick<SubmissionResult, 'networks' | 'conformance'>): InconclusiveParts {
+function findInconclusiveParts({ networks, conformance }: SubmissionResult): InconclusiveParts {
   const invalid = networks.filter(({ runs }) => runs.some(isInvalidatedByOverload));
   return {
     networks: new Set(invalid.map(({ name }) => name)),
@@ -184,7 +181,7 @@ function findInconclusiveParts({
 export function shouldRetry(result: SubmissionResult): boolean {
   const { networks, conformance } = findInconclusiveParts(result);
   if (result.isPermanent === true) return false;
-  return result.isTimedOut === true || result.isGraderFailure === true || networks.size > 0 || conformance;
+  return needsFullRerun(result) || networks.size > 0 || conformance;
 }
 
 /** Returns the placeholder result for a submission that has not been graded yet. */
@@ -205,7 +202,7 @@ export function createUngradedResult(submission: string): SubmissionResult {
  *   result needs a full rerun.
  */
 export function createJob(
-  { networks, conformance: conform, year }: GradingConfig,
+  { networks, checks, year }: GradingConfig,
   program: ExternalProgram,
   before: SubmissionResult | undefined,
 ): GradingJob {
@@ -219,7 +216,7 @@ export function createJob(
         runs,
         scenario: { ...scenario, programs: [{ nodes: ['*'], program }] },
       })),
-    conform: missing?.conformance === false ? undefined : conform,
+    checks: missing?.conformance === false ? [] : checks,
     year,
     program,
   };
@@ -243,28 +240,17 @@ export function mergeObservations(
 }
 
 /** The networks and checks that a worker process runs for one submission. */
-export interface GradingJob {
+export interface GradingJob extends Pick<GradingConfig, 'checks' | 'year'> {
   /** Networks to run. In each scenario, all nodes run the built submission. */
   readonly networks: readonly Pick<GradingScenario, 'name' | 'scenario' | 'seed' | 'runs'>[];
-  /** Options for the conformance checks, or undefined to skip the checks. */
-  readonly conform: GradingConfig['conformance'];
-  readonly year: GradingConfig['year'];
   /** The built submission. */
   readonly program: ExternalProgram;
 }
 
 /** The results that a worker has collected for a submission so far. */
-export interface WorkerObservations extends Pick<SubmissionResult, 'failure' | 'networks' | 'conformance'> {
-  /** Whether a step timed out, which an overloaded machine may have caused. */
-  readonly hasTimedOut: boolean;
-}
+export type WorkerObservations = Pick<SubmissionResult, 'failure' | 'networks' | 'conformance' | 'isTimedOut'>;
 
-export const EMPTY_OBSERVATIONS: WorkerObservations = {
-  failure: undefined,
-  networks: [],
-  conformance: undefined,
-  hasTimedOut: false,
-};
+export const EMPTY_OBSERVATIONS: WorkerObservations = { failure: undefined, networks: [], conformance: undefined };
 
 /** The files in a worker's directory, by name: `job` is the input and `observed` is the output. */
 interface WorkerFiles {
@@ -322,7 +308,7 @@ export async function gradeSubmission(
   const [{ name, directory }, { overlay }] = [submission, options.grading];
   const copy = directory && overlay ? await copyWithOverlay(directory, overlay, options.scratch) : undefined;
   const { directory: source, problem = '', isGraderFailure = false } = copy ?? submission;
-  const { hasTimedOut, failure, ...observed } = source
+  const { failure, ...observed } = source
     ? await buildAndRun({ ...submission, directory: source }, before, options)
     : { ...failedWith(problem), isGraderFailure };
   await copy?.remove();
@@ -332,7 +318,6 @@ export async function gradeSubmission(
     ...observed,
     failure: source === undefined ? failure : failure?.replaceAll(source, 'the submission'),
     ...(copy?.root !== undefined && { overlayRoot: copy.root }),
-    ...(hasTimedOut && { isTimedOut: hasTimedOut }),
     seconds: (performance.now() - startedAt) / 1_000,
   };
 }
@@ -384,7 +369,7 @@ async function buildAndRun(
   let [program, steps]: readonly [ExternalProgram, readonly string[]] = [given, []];
   try {
     ({ program, steps } = prepare(given));
-    if (grading.conformance !== undefined && !courseOfProgram(program).usesPeersterProtocol)
+    if (grading.checks.length > 0 && !courseOfProgram(program).usesPeersterProtocol)
       throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
@@ -398,7 +383,11 @@ async function buildAndRun(
         unclear: `a detected program rejected its flags (${rejection})`,
       });
     if (observed.failure !== undefined)
-      throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.hasTimedOut ? { timedOut: 'yes' } : {});
+      throw new PeersterError(
+        'PROGRAM_FAILED',
+        observed.failure,
+        observed.isTimedOut === true ? { timedOut: 'yes' } : {},
+      );
     return { steps, ...mergeObservations(before, observed) };
   } catch (error) {
     if (signal.aborted) throw error;
@@ -426,7 +415,7 @@ async function buildAndRun(
         needsCommands: step !== 'fetch',
       };
     if (fault === undefined && isProgramError)
-      return { ...failedWith(message), steps, hasTimedOut: timedOut !== undefined };
+      return { ...failedWith(message), steps, isTimedOut: timedOut !== undefined };
     return { ...failedWith(`grader error, not caused by the submission: ${fault}`), steps, isGraderFailure: true };
   } finally {
     await builder.close();
@@ -535,9 +524,9 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
   const stop = (): void => void worker.kill();
   signal.addEventListener('abort', stop, { once: true });
   try {
-    const { status, reason, lines, timedOut: hasTimedOut } = await worker.exitWithin(getWorkerTimeout(job));
+    const { status, reason, lines, timedOut } = await worker.exitWithin(getWorkerTimeout(job));
     signal.throwIfAborted();
-    if (hasTimedOut === true) return markTimedOut(readWorkerFile(directory, 'observed'), job, reason);
+    if (timedOut === true) return markTimedOut(readWorkerFile(directory, 'observed'), job, reason);
     if (status !== 0) throw new Error([reason, ...lines.map(({ text }) => text)].join('\n'));
     return readWorkerFile(directory, 'observed');
   } finally {
@@ -559,11 +548,11 @@ const CONFORMANCE_TIMEOUT_MS = 3_600_000;
  * Returns the time after which a worker is killed, in milliseconds. This is a last resort, because each step has its
  * own tighter timeout.
  */
-function getWorkerTimeout({ networks, conform }: GradingJob): number {
+function getWorkerTimeout({ networks, checks }: GradingJob): number {
   const durations = networks.map(
     ({ scenario, runs }) => runs * (scenario.warmUp + latestEndTimeMs(scenario) + RUN_OVERHEAD_MS),
   );
-  return durations.reduce((sum, each) => sum + each, conform === undefined ? 0 : CONFORMANCE_TIMEOUT_MS);
+  return durations.reduce((sum, each) => sum + each, checks.length === 0 ? 0 : CONFORMANCE_TIMEOUT_MS);
 }
 
 /**
@@ -572,17 +561,19 @@ function getWorkerTimeout({ networks, conform }: GradingJob): number {
  */
 function markTimedOut(
   observed: WorkerObservations,
-  { networks, conform }: GradingJob,
+  { networks, checks }: GradingJob,
   reason: string,
 ): WorkerObservations {
-  const missing = networks.slice(observed.networks.length).map(({ name }) => ({ name, reasons: [reason], runs: [] }));
+  const missing = networks
+    .slice(observed.networks.length)
+    .map(({ name }) => ({ name, startFailure: reason, runs: [] }));
   return {
     ...observed,
     networks: [...observed.networks, ...missing],
     conformance:
-      conform === undefined
+      checks.length === 0
         ? undefined
         : (observed.conformance ?? createConformanceReport([], { failures: [reason], requirements: [] })),
-    hasTimedOut: true,
+    isTimedOut: true,
   };
 }

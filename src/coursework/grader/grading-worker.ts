@@ -39,27 +39,19 @@ async function runSubmission(
   const add = (more: Partial<WorkerObservations>): void => onObserved((observed = { ...observed, ...more }));
   add({});
   for (const network of job.networks) {
-    const outcome = await runGradingScenario(network, signal);
-    const { reason, hasTimedOut = false } = outcome;
-    const networks = [...observed.networks, outcome.result];
-    if (reason !== undefined && networks.every(({ runs }) => runs.length === 0))
-      return add({ failure: reason, hasTimedOut });
-    add({ networks, hasTimedOut: observed.hasTimedOut || hasTimedOut });
+    const { isTimedOut, ...result } = await runGradingScenario(network, signal);
+    const networks = [...observed.networks, result];
+    if (result.startFailure !== undefined && networks.every(({ runs }) => runs.length === 0))
+      return add({ failure: result.startFailure, isTimedOut });
+    add({ networks, ...(isTimedOut && { isTimedOut }) });
   }
-  if (job.conform !== undefined) add({ conformance: await checkConformance(job, signal) });
-}
-
-interface NetworkOutcome {
-  readonly result: NetworkResult;
-  /** Error that prevented the nodes from starting in one of the runs, or undefined if they always started. */
-  readonly reason?: string;
-  readonly hasTimedOut?: boolean;
+  if (job.checks.length > 0) add({ conformance: await checkConformance(job, signal) });
 }
 
 async function runGradingScenario(
   { name, scenario, ...options }: GradingJob['networks'][number],
   signal: AbortSignal,
-): Promise<NetworkOutcome> {
+): Promise<NetworkResult & { readonly isTimedOut: boolean }> {
   const runs: NetworkRun[] = [];
   const onRunEnd = (network: ScenarioRunner, run: ScenarioRun): void => void runs.push(summarizeRun(network, run));
   try {
@@ -69,11 +61,10 @@ async function runGradingScenario(
       signal,
       onRunEnd,
     });
-    return { result: { name, runs }, hasTimedOut: runs.some(({ result }) => result.wasKilled) };
+    return { name, runs, isTimedOut: runs.some(({ result }) => result.wasKilled) };
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;
-    const reason = error.message;
-    return { result: { name, reasons: [reason], runs }, reason, hasTimedOut: error.metadata['timedOut'] !== undefined };
+    return { name, runs, startFailure: error.message, isTimedOut: error.metadata['timedOut'] !== undefined };
   }
 }
 
@@ -95,13 +86,12 @@ const CONFORMANCE_JOBS = 6;
 
 /** Runs the checks of `peerster conform` against a built submission. */
 async function checkConformance(
-  { program, conform, year }: GradingJob,
+  { program, checks, year }: GradingJob,
   signal: AbortSignal,
 ): Promise<ConformanceReport> {
-  const only = conform?.only && new Set(conform.only);
   const harnessOptions = createHarnessOptions(program, getCourseProfile(year ?? 2018), signal);
   const results = await runConformance(harnessOptions, {
-    only,
+    only: new Set(checks),
     attempts: CONFORMANCE_ATTEMPTS,
     jobs: CONFORMANCE_JOBS,
   });

@@ -70,10 +70,10 @@ export async function hashGradingInputs(
 ): Promise<string> {
   const { grading, ...others } = conditions;
   const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
-  const conform = grading.conformance && { year: grading.year, only: grading.conformance.only };
   const testPlan = {
     networks,
-    conform,
+    checks: grading.checks,
+    year: grading.year,
     commands: getCommandOverrides(grading, student),
     overlay: grading.overlay?.archive,
   };

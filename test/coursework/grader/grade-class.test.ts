@@ -127,11 +127,11 @@ describe('network scoring', () => {
 
   test('gradeClass awards no points for a run whose nodes fail to start', () => {
     const { total, failures } = gradeOf(RING, {
-      networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }],
+      networks: [{ name: 'ring', startFailure: 'n1 did not open its port', runs: [] }],
     });
     expect([total, failures.map(({ title }) => title)]).toEqual([0, ['n1 did not open its port']]);
     expect(
-      gradeOf(RING, { networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [run()] }] }).total,
+      gradeOf(RING, { networks: [{ name: 'ring', startFailure: 'n1 did not open its port', runs: [run()] }] }).total,
     ).toBe(5);
   });
 });
@@ -195,6 +195,11 @@ describe('requirement scoring', () => {
     const earned = (deliveries: number) =>
       gradeOf(`${RING}requirements: { I1: 5 }`, withRuns(run({ deliveries }))).parts[1]?.earned;
     expect([earned(0), earned(1)]).toEqual([0, 5]);
+  });
+
+  test('gradeClass suggests a network run to reproduce a prevented requirement that only networks check', () => {
+    const { failures } = gradeOf(`${RING}requirements: { I1: 5 }`, withRuns(run({ deliveries: 0 })));
+    expect(failures).toMatchObject([{ cost: 5, command: expect.stringContaining('peerster network run') }]);
   });
 
   test("gradeClass lists failures in the order of the student guide's chapters, each with a command that reproduces it", () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { REQUIREMENTS } from '../../../src/coursework/conformance/checks/all.js';
 import {
   defaultGradingFile,
   getCommandOverrides,
@@ -188,12 +189,12 @@ test('examples/grading.yaml parses and is worth 100 points', () => {
 });
 
 test.each([2018, 2019] as const)('the default grading file for %i is worth 100 points', (year) => {
-  expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, conformance: { only: undefined } });
+  expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, checks: REQUIREMENTS });
 });
 
 test('a grading file without networks extends the default configuration, for example by adding per-student commands', () => {
   const changed = grading('programs: { student: Ann Lee, client: ./send }');
-  expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { only: undefined } });
+  expect(changed).toMatchObject({ maxPoints: 100, year: 2018, checks: REQUIREMENTS });
   expect(grading('requirements: { G5: 10, O: 20 }\nwaive: [O8]')).toMatchObject({
     maxPoints: 130,
     networks: changed.networks,
@@ -215,20 +216,20 @@ test('a grading file without networks extends the default configuration, for exa
 
 test('a grading file\'s "homework" key excludes the requirements of later assignments', () => {
   const checkedIn = (text: string) =>
-    (['G5', 'W5', 'F1', 'Q1'] as const).filter((requirement) => grading(text).conformance?.only?.includes(requirement));
+    (['G5', 'W5', 'F1', 'Q1'] as const).filter((requirement) => grading(text).checks.includes(requirement));
   expect([checkedIn('homework: 1'), checkedIn('homework: 2')]).toEqual([
     ['G5', 'W5'],
     ['G5', 'W5', 'F1'],
   ]);
-  expect(grading('homework: 1\nconformance: [F1]').conformance?.only).toEqual(['F1']);
+  expect(grading('homework: 1\nconformance: [F1]').checks).toEqual(['F1']);
   const own = grading('homework: 1\nnetworks: []\nrequirements: { O: 8, F1: 2 }');
   expect([...own.requirements.keys()]).toEqual(['O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11', 'F1']);
-  expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([10, true]);
+  expect([own.maxPoints, own.checks.includes('F1')]).toEqual([10, true]);
 });
 
 test('a grading file checks the requirements with points even if it turns off feedback', () => {
-  expect(grading('conformance: false').conformance).toBeUndefined();
-  expect(grading('conformance: false\nrequirements: { O8: 1 }').conformance).toEqual({ only: ['O8'] });
+  expect(grading('conformance: false').checks).toEqual([]);
+  expect(grading('conformance: false\nrequirements: { O8: 1 }').checks).toEqual(['O8']);
 });
 
 test("a section's points go to O4 in 2019 but not in 2018", () => {

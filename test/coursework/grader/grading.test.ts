@@ -195,7 +195,6 @@ test('mergeObservations replaces the results of networks that were run again and
   });
   const observed = {
     failure: undefined,
-    hasTimedOut: false,
     networks: [network('ring', 'FAIL')],
     conformance: undefined,
   };
