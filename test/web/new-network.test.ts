@@ -6,6 +6,7 @@ import {
   addFiles,
   DEFAULT_DRAFT,
   parseFileErrors,
+  TEMPLATES,
   toCharacterOffset,
   toFileRequest,
 } from '../../src/web/network/new-network.js';
@@ -23,6 +24,11 @@ function parse(draft: typeof DEFAULT_DRAFT) {
 describe('network file draft', () => {
   test('the default text in the new-network editor is a valid network file', () => {
     expect(parse(DEFAULT_DRAFT)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
+  });
+
+  test('the cluster template joins through one seed and has no warm-up', () => {
+    const text = TEMPLATES['Self-organizing cluster'];
+    expect(parse({ ...DEFAULT_DRAFT, text })).toMatchObject({ membership: { seeds: ['n1'] }, warmUp: 0 });
   });
 
   test('addFiles accepts files in any order and makes them available at the paths that the network file refers to', () => {

@@ -8,6 +8,7 @@ import {
   Dices,
   Gauge,
   GraduationCap,
+  HeartPulse,
   type LucideIcon,
   Megaphone,
   Unplug,
@@ -30,6 +31,7 @@ const ICONS: Readonly<Record<string, LucideIcon>> = {
   memory: DatabaseBackup,
   traffic: Gauge,
   liar: VenetianMask,
+  failure: HeartPulse,
 };
 
 /** Lists the lessons with the user's progress. */

@@ -5,6 +5,7 @@ import { NodeMemory } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { TrackedRumor } from '../network/model/rumors.js';
+import { failureDetectionLesson } from './failure-detection.js';
 import type { Lesson } from './lesson-runner.js';
 
 /** The introductory lesson, which opens if the server has no networks. */
@@ -279,6 +280,7 @@ export const LESSONS: readonly Lesson[] = [
   recoveryLesson,
   trafficLesson,
   lyingNodeLesson,
+  failureDetectionLesson,
 ];
 
 /**

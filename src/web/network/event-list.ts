@@ -1,25 +1,37 @@
-// Builds the entries of the Events panel by merging rumor publications with topology changes. Similar changes that
-// occur close together are grouped, so that crashing 50 nodes produces one entry.
+// Builds the entries of the Events panel by merging rumor publications, topology changes and member reports. Similar
+// changes that occur close together are grouped, so that crashing 50 nodes produces one entry.
 
 import { nodeNameOf } from '../../core/protocol/epoch.js';
+import { MemberChangeReason } from '../../gen/web/peerster/v1/node_pb.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { truncate } from '../ui/text.js';
 import type { NodeChange, TopologyChange } from './model/changes.js';
+import type { MemberReport } from './model/member-views.js';
 import type { NetworkModel } from './model/network-model.js';
 import type { TrackedRumor } from './model/rumors.js';
 
-/** An entry in the event list: a publication or a group of similar changes. `at` is in milliseconds of network time. */
+/** A publication, a group of similar changes or a member report. `at` is in milliseconds of network time. */
 export type EventListEntry =
   | { readonly kind: 'publication'; readonly at: number; readonly rumor: TrackedRumor }
+  | { readonly kind: 'member'; readonly at: number; readonly report: MemberReport }
   | { readonly kind: 'change'; readonly at: number; readonly changes: readonly [TopologyChange, ...TopologyChange[]] };
 
-type EventSources = Pick<NetworkModel, 'changes' | 'rumors'>;
+type EventSources = Pick<NetworkModel, 'changes' | 'rumors' | 'members'>;
 
 /** Window within which consecutive changes of the same kind are grouped, in milliseconds of network time. */
 const GROUPING_WINDOW_MS = 100;
 
-/** Yields the publications and grouped changes of a network, newest first. */
-export function* listEvents({ changes: { changes }, rumors }: EventSources): Generator<EventListEntry> {
+/** Yields the publications, grouped changes and member reports of a network, newest first. */
+export function* listEvents(sources: EventSources): Generator<EventListEntry> {
+  const reports = sources.members.reports.map((report) => ({ kind: 'member', at: report.at, report }) as const);
+  for (const entry of listPublicationsAndChanges(sources)) {
+    yield* reports.splice(reports.findLastIndex(({ at }) => at < entry.at) + 1).reverse();
+    yield entry;
+  }
+  yield* reports.reverse();
+}
+
+function* listPublicationsAndChanges({ changes: { changes }, rumors }: EventSources): Generator<EventListEntry> {
   const published = rumors.newest.values();
   let rumor = published.next().value;
   for (let index = changes.length - 1; index >= 0; ) {
@@ -81,10 +93,27 @@ const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
 /** Describes an event in one sentence, without a final period. */
 export function describeEvent(entry: EventListEntry, names: NameSources): string {
   if (entry.kind === 'change') return describeChanges(entry.changes, names);
+  if (entry.kind === 'member') return describeReport(entry.report, names);
   const { origin, id, text } = entry.rumor;
   return text === ''
     ? `${nodeNameOf(origin)} published message ${id}`
     : `${nodeNameOf(origin)} published “${truncate(text, MAX_QUOTED_CHARACTERS)}”`;
+}
+
+/** The state in which nodes list a member after each kind of change. */
+const REPORTED_STATES: Readonly<Partial<Record<MemberChangeReason, string>>> = {
+  [MemberChangeReason.RECOVERED]: 'alive again',
+  [MemberChangeReason.RESTARTED]: 'alive after a restart',
+  [MemberChangeReason.UNREACHABLE]: 'failed',
+  [MemberChangeReason.LEFT]: 'left',
+  [MemberChangeReason.NAME_CONFLICT]: 'left after a name conflict',
+};
+
+function describeReport({ reason, members, observers }: MemberReport, { nodes }: NameSources): string {
+  const names = listNames(nodes.namesOf(members));
+  if (reason === MemberChangeReason.JOINED) return `${names} joined the cluster`;
+  const subject = observers.length > 2 ? `${observers.length} nodes` : listNames(nodes.namesOf(observers));
+  return `${subject} marked ${names} as ${REPORTED_STATES[reason]}`;
 }
 
 /** Describes a group of changes of the same kind. */

@@ -19,6 +19,16 @@ links: { delay: 100-300 ms, loss: 0% }
 engine: emulated     # or local, which uses real sockets
 `;
 
+const CLUSTER_NETWORK_FILE = `nodes: 12
+join: n1          # the seed; the nodes choose their own links
+links: { delay: 100-300 ms, loss: 0% }
+warmUp: 0         # watch the cluster form
+engine: emulated  # or local, which uses real sockets
+`;
+
+/** The network files that the form offers as starting points, by button label. */
+export const TEMPLATES = { 'Fixed topology': DEFAULT_NETWORK_FILE, 'Self-organizing cluster': CLUSTER_NETWORK_FILE };
+
 /** Number of output lines that the server retains for each node. */
 const MAX_OUTPUT_LINES = 500;
 
@@ -50,9 +60,9 @@ export function addFiles(draft: FileDraft, files: readonly UploadedFile[]): File
   const referencedFiles = files.filter((file) => !isYaml(file));
   const text = network === undefined ? draft.text : new TextDecoder().decode(network.bytes);
   const [graph] = referencedFiles;
+  const isUnedited = text.trim() === '' || Object.values(TEMPLATES).includes(text);
   return {
-    text:
-      (text.trim() === '' || text === DEFAULT_NETWORK_FILE) && graph !== undefined ? networkFileForGraph(graph) : text,
+    text: isUnedited && graph !== undefined ? networkFileForGraph(graph) : text,
     referencedFiles: new Map([
       ...draft.referencedFiles,
       ...referencedFiles.map(({ name, bytes }) => [name, bytes] as const),
@@ -131,6 +141,7 @@ export function NewNetwork({ api }: { readonly api: Api }) {
           void command.run(() => createNetwork(api, toFileRequest(draft.value)));
         }}
       >
+        <TemplateButtons />
         <label>
           Network file contents
           <textarea
@@ -157,6 +168,25 @@ export function NewNetwork({ api }: { readonly api: Api }) {
         />
       </form>
     </Card>
+  );
+}
+
+/** Buttons that replace the network file with a template. */
+function TemplateButtons() {
+  return (
+    <div class="buttons" role="group" aria-label="Templates">
+      {Object.entries(TEMPLATES).map(([label, text]) => (
+        <button
+          key={label}
+          type="button"
+          class="small"
+          aria-pressed={draft.value.text === text}
+          onClick={() => (draft.value = { ...draft.value, text })}
+        >
+          {label}
+        </button>
+      ))}
+    </div>
   );
 }
 

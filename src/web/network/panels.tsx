@@ -301,5 +301,6 @@ function take<T>(items: Iterable<T>, limit: number): T[] {
 }
 
 function keyOf(entry: EventListEntry): string {
+  if (entry.kind === 'member') return `${entry.at} ${entry.report.reason} ${entry.report.members[0]}`;
   return entry.kind === 'publication' ? entry.rumor.key : JSON.stringify(entry.changes[0]);
 }

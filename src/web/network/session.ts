@@ -4,6 +4,7 @@ import { computed, type Signal, signal } from '@preact/signals';
 import type { Api } from '../api/api.js';
 import { isPageVisible, linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
+import { ClusterState } from './cluster/cluster-state.js';
 import { NetworkModel } from './model/network-model.js';
 import { NetworkWatcher } from './model/network-watcher.js';
 import type { TrackedRumor } from './model/rumors.js';
@@ -20,6 +21,7 @@ export interface RumorTextComparison {
 /** An open network in the web UI, consisting of its model, the user's selection and the connection to the server. */
 export class NetworkSession {
   readonly model = new NetworkModel();
+  readonly cluster = new ClusterState(this.model);
   readonly selection = new Selection();
   readonly watcher: NetworkWatcher;
   /** Description of the last command's result. Initially contains any notes about the network's creation. */

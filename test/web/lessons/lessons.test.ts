@@ -14,6 +14,7 @@ import {
   openLesson,
   parseLessonName,
 } from '../../../src/web/lessons/lessons.js';
+import { describeAgreement, measureAgreement } from '../../../src/web/network/cluster/agreement.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import type { RumorTextComparison } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';
@@ -45,15 +46,21 @@ class LessonDriver {
   private constructor(
     readonly api: Api,
     lesson: Lesson,
+    seed: number,
   ) {
-    this.name = lessonNetworkName(lesson, SEED);
+    this.name = lessonNetworkName(lesson, seed);
     this.runner = new LessonRunner(lesson, this);
   }
 
-  static async start(lesson: Lesson): Promise<LessonDriver> {
+  static async start(lesson: Lesson, seed = SEED): Promise<LessonDriver> {
     const { address } = await startTestServer();
-    const driver = new LessonDriver(new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined), lesson);
-    await openLesson(driver.api, lesson, SEED);
+    const driver = new LessonDriver(
+      new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined),
+      lesson,
+      seed,
+    );
+    await openLesson(driver.api, lesson, seed);
+    driver.model.setSnapshot(await driver.api.networks.getNetwork({ network: driver.name }));
     await driver.advance(1); // Run the actions scheduled at time 0 and start retaining events.
     if (lesson.historyMs !== undefined) await driver.advance(lesson.historyMs);
     return driver;
@@ -169,4 +176,30 @@ test('the lesson about a lying node ends when the user selects the node that alt
   expect(driver.runner.caption).toContain('ann forwards messages unchanged');
   driver.runner.selectSuspect('bob');
   expect(driver.runner.isFinished).toBe(true);
+});
+
+test.for([1, 2, 3, 4])('the lesson on failure detection can be completed with seed %i', async (seed) => {
+  const driver = await LessonDriver.start(LESSONS[5] as Lesson, seed);
+  const { model } = driver;
+  const findings = () =>
+    describeAgreement(measureAgreement(model), (node) => model.nodes.nameOf(node)).map(({ text }) => text);
+  expect(model.changes.links.size).toBe(0);
+  await driver.advanceUntil('What will happen if the seed crashes?');
+  expect(findings()).toEqual(['All 12 nodes list each other as alive']);
+  await driver.answer('The cluster falls apart');
+  expect(findings()).toEqual(['0 of 11 nodes have noticed that n1 failed']);
+  await driver.advanceUntil('Your answer: The cluster falls apart. Every node noticed');
+  expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
+  await driver.answer('It is paused');
+  await driver.advanceUntil('What will happen when it resumes?');
+  expect(findings()[0]).toBe('All 10 nodes have marked n7 as failed; it is only paused');
+  await driver.advance(10_000); // The user takes a while to answer.
+  await driver.answer('It stays failed');
+  expect(driver.runner.isFinished).toBe(false);
+  await driver.advanceUntil('n7 is back without a restart');
+  expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
+
+  const reloaded = new LessonRunner(driver.runner.lesson, driver);
+  reloaded.update();
+  expect(reloaded.isFinished).toBe(true);
 });

@@ -1,6 +1,7 @@
 // Connects a network session to the WebGL scene. On each frame, the renderer uploads the nodes and links if they have
 // changed, animates the layout and draws the scene. It also performs hit testing.
 
+import { placeClusterNodes } from '../cluster/cluster-layout.js';
 import { faultyLinks, linkKey, parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import { Camera, type Point } from './camera.js';
@@ -113,12 +114,19 @@ export class GraphRenderer {
     this.camera.fit(states.flatMap((state, node) => (state === 'removed' ? [] : this.layout.positionOf(node))));
   }
 
+  private updateLayout(): void {
+    const { changes, isSelfOrganizing } = this.session.model;
+    if (!this.layoutInputs.hasChanged(isSelfOrganizing ? changes.states.length : changes.graphRevision)) return;
+    if (isSelfOrganizing) this.layout.place(placeClusterNodes(changes.states.length));
+    else this.layout.set(toLayoutGraph(changes));
+  }
+
   /** Passes any changes since the previous frame to the layout and the scene. */
   private updateScene(): void {
     const { model, selection } = this.session;
     const { playback, changes, revision } = model;
     this.topology = model.renderedTopology;
-    if (this.layoutInputs.hasChanged(changes.graphRevision)) this.layout.set(toLayoutGraph(changes));
+    this.updateLayout();
     const { highlights, node, link } = selection;
     const { displayedRumor: rumor, textComparison } = this.session;
     const used = this.findUsedLinks();

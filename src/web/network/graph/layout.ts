@@ -42,12 +42,17 @@ export class AnimatedLayout {
     this.graphKey = key;
   }
 
+  /** Moves the nodes to fixed positions, which replace the worker's layout. */
+  place(positions: Float32Array<ArrayBuffer>): void {
+    this.onPositions(positions);
+  }
+
   /** Pins a node at the given position. */
   pin(node: number, { x, y }: Point): void {
     this.pinned.set(node, { x, y });
     for (const positions of [this.positions, this.targets]) positions.set([x, y], 2 * node);
     this.isAnimating = true;
-    this.send({ node, x, y });
+    if (this.graphKey !== '') this.send({ node, x, y });
   }
 
   /** Advances the animation by `elapsed` milliseconds. Returns false if the animation had already finished. */

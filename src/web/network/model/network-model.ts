@@ -12,6 +12,7 @@ import {
   NodeState as ApiState,
   type Fault,
   type GetNetworkResponse,
+  type MemberEvent,
   type Network,
   type NetworkEvent,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
@@ -23,6 +24,7 @@ import {
   NodeTable,
   type TopologySnapshot,
 } from './changes.js';
+import { MemberHistory } from './member-views.js';
 import { type PacketColor, PacketHistory } from './packet-history.js';
 import { Playback } from './playback.js';
 import { RumorTracker } from './rumors.js';
@@ -79,6 +81,7 @@ export class NetworkModel {
   readonly packets = new PacketHistory();
   readonly changes = new ChangeHistory();
   readonly rumors = new RumorTracker();
+  readonly members = new MemberHistory();
   readonly playback = new Playback();
   /** Network-wide properties such as the engine, time and speed. Undefined until first received. */
   readonly info = signal<Network | undefined>(undefined);
@@ -111,6 +114,11 @@ export class NetworkModel {
   get startTime(): number {
     const first = this.rumors.newest.findLast(({ publishedAt }) => publishedAt >= 0);
     return Math.min(this.playback.startTime, first?.publishedAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Whether the nodes join through seeds and choose their own neighbors. */
+  get isSelfOrganizing(): boolean {
+    return (this.info.value?.join.length ?? 0) > 0;
   }
 
   /** The topology at the exact playback position, for the WebGL graph. */
@@ -162,6 +170,7 @@ export class NetworkModel {
   onMissed(count: number): void {
     this.missed.value += count;
     this.changes.addGap(this.lastEventAt);
+    this.members.addGap(this.lastEventAt);
     this.rumors.onMissed();
   }
 
@@ -196,6 +205,7 @@ export class NetworkModel {
     } else if (payload.case === 'change') this.addNodeChange(at, node, CHANGES[payload.value]);
     else if (payload.case === 'link')
       this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(payload.value.peer), isUp: payload.value.up });
+    else if (payload.case === 'member') this.addMemberChange(at, node, payload.value);
     else if (payload.case === 'fault')
       this.changes.add({ kind: 'fault', at, id: payload.value.id, isActive: payload.value.active });
   }
@@ -239,10 +249,18 @@ export class NetworkModel {
     });
   }
 
+  private addMemberChange(at: number, observer: number, { name, reason }: MemberEvent): void {
+    const member = this.nodes.find(name); // A member that joined from outside the network is not in the graph.
+    if (member !== undefined) this.members.add(observer, { member, reason, at });
+  }
+
   private addNodeChange(at: number, node: number, change: NodeChange | undefined): void {
     if (change === undefined) return;
     this.changes.add({ kind: 'node', at, node, change });
-    if (change === 'restarted-without-state') this.rumors.recordStateLoss(node, at);
+    if (change === 'restarted-without-state') {
+      this.rumors.recordStateLoss(node, at);
+      this.members.clear(node, at);
+    }
     this.rumors.onNodeChange();
   }
 }

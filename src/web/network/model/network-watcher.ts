@@ -18,6 +18,7 @@ import type {
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, type ConnectionState, describeError, isPermanentError } from '../../api/api.js';
 import { wait } from '../../ui/browser.js';
+import { MemberLoader } from './member-loader.js';
 import type { NetworkModel } from './network-model.js';
 import { MAX_RETAINED_RUMORS, rumorKey, type TrackedRumor } from './rumors.js';
 
@@ -46,6 +47,7 @@ const TAB_HIDDEN = new Error('the page is hidden');
  */
 export class NetworkWatcher {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
+  readonly members: MemberLoader;
   /** Position in the event stream. If empty, the next watch starts at the oldest retained event. */
   private resumeToken = '';
   /** Aborts the current watch. */
@@ -61,6 +63,7 @@ export class NetworkWatcher {
     private readonly isVisible: ReadonlySignal<boolean> = signal(true),
   ) {
     this.rumors = new RumorLoader(api, network, model, stop);
+    this.members = new MemberLoader(api, network, model, stop);
   }
 
   private get isStopped(): boolean {
@@ -118,6 +121,7 @@ export class NetworkWatcher {
     else if (event.case === 'missedEventCount') {
       await this.model.enqueueUpdate(() => this.model.onMissed(Number(event.value)));
       await this.loadSnapshot();
+      void this.members.readAll();
     } else if (event.case === 'batch') await this.handleEvents(event.value.events);
   }
 
@@ -145,6 +149,7 @@ export class NetworkWatcher {
       model.isWatched = true;
       this.state.value = { kind: 'live' };
     });
+    void this.members.readAll();
   }
 
   private readFaults(): Promise<Fault[]> {
