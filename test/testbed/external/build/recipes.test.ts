@@ -548,6 +548,11 @@ describe('findRecipe for Python', () => {
     expect(recipeFor(files, { node: 'python3 ./b.py' }).node).toMatch(/^python3 b\.py /);
   });
 
+  test('findRecipe reads pyproject.toml if requirements.txt lists no packages', () => {
+    const manifests = { 'requirements.txt': '# none\n', 'pyproject.toml': '[project]\ndependencies = ["six"]\n' };
+    expect(recipeFor({ 'main.py': PYTHON_NODE, ...manifests }).fetch.at(-1)).toContain(':all: six 2>');
+  });
+
   test('findRecipe installs the dependencies listed in pyproject.toml', () => {
     const project =
       '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';

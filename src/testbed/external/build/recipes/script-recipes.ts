@@ -90,16 +90,14 @@ export function planPythonInstall(
   scripts: readonly Source[],
   { allowMissingPackages = false }: RecipeOptions,
 ) {
+  const dependenciesIn = (file: string): readonly string[] =>
+    file.endsWith('.txt') ? linesOf(tree.read(file)) : readPythonDependencies(tree, file);
   const files = scripts.flatMap(({ path }) => {
     const lists = DEPENDENCY_FILES.map((name) => joinPath(findDirectoryWith(DEPENDENCY_FILES, tree, path) ?? '', name));
-    return lists.find((file) => tree.paths.includes(file)) ?? [];
+    return lists.find((file) => tree.paths.includes(file) && dependenciesIn(file).length > 0) ?? [];
   });
   const source = [...new Set(files)].join(' or ');
-  const lines = [
-    ...new Set(
-      files.flatMap((file) => (file.endsWith('.txt') ? linesOf(tree.read(file)) : readPythonDependencies(tree, file))),
-    ),
-  ];
+  const lines = [...new Set(files.flatMap(dependenciesIn))];
   const packages = lines.filter((line) => REQUIREMENT.test(line));
   const rejected = lines.filter((line) => !packages.includes(line)).join(', ');
   const reason = `${source} requires ${rejected}, which pip cannot install without running the package's build code`;
