@@ -9,8 +9,7 @@ test('Camera.reset restores the fitted view after panning and zooming', () => {
     { x: 300, y: 200 },
   ]);
   const fitted = camera.matrix;
-  camera.pan(50, 20);
-  camera.zoom(2);
+  camera.moveTo(camera.transform.translate(50, 20).scale(2));
   expect(camera.matrix).not.toEqual(fitted);
   camera.reset();
   expect(camera.matrix).toEqual(fitted);

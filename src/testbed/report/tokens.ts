@@ -26,6 +26,7 @@ export const COLORS = {
   'bad-tint': ['#fdecec', '#3a1d20'],
   // Network graphs and charts.
   link: ['#8996a4', '#667482'],
+  'link-failed': ['#cc1466', '#ff6fae'],
   node: ['#e8edf3', '#28313b'],
   'node-edge': ['#74818f', '#8795a3'],
   reached: ['#1f78cc', '#4b9fea'],

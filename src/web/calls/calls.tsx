@@ -5,6 +5,7 @@ import type { DescField, DescMessage, DescMethod } from '@bufbuild/protobuf';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import type { Interceptor } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
+import { SquareTerminal } from 'lucide-preact';
 import { storedSignal } from '../ui/browser.js';
 import { CopyButton, Details } from '../ui/controls.js';
 
@@ -173,7 +174,14 @@ const language = storedSignal('peerster.form', (stored) =>
 export function RecentCalls() {
   if (recentCalls.value.length === 0) return null;
   return (
-    <Details title={<h2>Recent API calls</h2>}>
+    <Details
+      title={
+        <h2>
+          <SquareTerminal />
+          Recent API calls
+        </h2>
+      }
+    >
       <select
         aria-label="Language"
         value={language}

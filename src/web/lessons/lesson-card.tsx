@@ -1,9 +1,10 @@
 // Components for lessons: the caption above the graph, the answer buttons, trial results and the link to the next lesson.
 
-import { ArrowRight } from 'lucide-preact';
+import { ArrowRight, GraduationCap } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { linkTo } from '../route.js';
+import { Badge } from '../ui/components.js';
 import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
 import type { LessonRunner, TrialResult } from './lesson-runner.js';
 import { LESSONS, lessonNetworkName } from './lessons.js';
@@ -23,7 +24,14 @@ export function LessonCard({ runner }: { readonly runner: LessonRunner }) {
     if (step !== lesson.steps[0]) recordProgress(lesson, isFinished ? 'completed' : 'started');
   }, [isFinished, lesson, step]);
   return (
-    <section class="caption" aria-label={lesson.title}>
+    <section class="caption lesson-card" aria-label={lesson.title}>
+      {isFinished ? (
+        <Badge tone="good">Lesson complete</Badge>
+      ) : (
+        <Badge tone="info" icon={GraduationCap}>
+          Step {lesson.steps.indexOf(step) + 1} of {lesson.steps.length - 1}
+        </Badge>
+      )}
       <p role="status">{runner.caption}</p>
       {results.value.length > 0 && <Results results={results.value} />}
       <div class="answers">

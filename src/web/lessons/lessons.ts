@@ -38,14 +38,14 @@ warmUp: 0
       isComplete: ({ model }) => model.changes.faults.size > 0,
     },
     {
-      caption: 'A red link drops all packets. Click a node to see whether its rumor still reaches every node.',
+      caption: 'A dashed link drops all packets. Click a node to see whether its rumor still reaches every node.',
       isComplete: ({ model }) =>
         model.rumors.newest.some(
           (rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isFullyDelivered(rumor, model),
         ),
     },
     {
-      caption: 'The rumor took a different path. Click the red link to heal it.',
+      caption: 'The rumor took a different path. Click the dashed link to heal it.',
       isComplete: ({ model }) => model.changes.faults.size === 0,
     },
     { caption: 'That is gossip: it needs no coordinator or membership list, and it is hard to stop.' },
@@ -119,7 +119,7 @@ timeline:
 `,
   steps: [
     {
-      caption: 'The red links drop all packets. Which nodes will receive a rumor from west2?',
+      caption: 'The dashed links drop all packets. Which nodes will receive a rumor from west2?',
       answers: ['All nodes', 'Only the west', 'None'],
       onAnswer: (runner) => runner.publishFrom('west2'),
       isComplete: ({ model }) => model.rumors.newest.length > 0,

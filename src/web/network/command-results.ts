@@ -3,7 +3,7 @@
 
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { listNames } from './event-list.js';
-import { faultyLinks, parseLinkKey } from './model/changes.js';
+import { faultyLinks, parseLinkKey, type TopologySnapshot } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 
 /** Describes the result of a command for the user. Called after the model reflects the command. */
@@ -121,10 +121,13 @@ function findPredecessors(adjacency: Adjacency, from: number): ReadonlyMap<numbe
   return predecessors;
 }
 
-function findCutLinks({ nodes, changes, faultsById }: TopologyModel): ReadonlySet<string> {
-  const { states, links, faults } = changes;
-  const cuts = new Set([...faults].filter((id) => dropsAllPackets(faultsById.get(id))));
-  return faultyLinks({ nodes, faultsById }, { states, links, faults: cuts });
+/** Returns the links on which a fault drops all packets in at least one direction. */
+export function findCutLinks(
+  model: TopologyModel,
+  { states, links, faults }: TopologySnapshot = model.changes,
+): ReadonlySet<string> {
+  const cuts = new Set([...faults].filter((id) => dropsAllPackets(model.faultsById.get(id))));
+  return faultyLinks(model, { states, links, faults: cuts });
 }
 
 /** Reports whether a fault drops all packets. */

@@ -17,11 +17,12 @@ import {
   describeDisconnect,
   describeHealResult,
   describePartitionResult,
+  findCutLinks,
   NODE_COMMAND_RESULTS,
   type ResultDescriber,
   type TopologyModel,
 } from './command-results.js';
-import { faultyLinks, type NodeLifecycleState, parseLinkKey } from './model/changes.js';
+import { type NodeLifecycleState, parseLinkKey } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 
 /** Maximum time to wait for the model to reflect a command, in milliseconds. */
@@ -68,14 +69,19 @@ export function handleNodeClick(session: NetworkSession, node: number): Promise<
   return publishRumor(session, nodes.nameOf(node));
 }
 
-/** Handles a click on a link. Heals all faults that affect the link, or cuts the link if there are none. */
+/** Returns the active faults that drop all packets on a link, including partitions that separate its ends. */
+export function findCuts(model: TopologyModel, link: string): readonly Fault[] {
+  const { states, faults } = model.changes;
+  return [...faults]
+    .filter((id) => findCutLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0)
+    .flatMap((id) => model.faultsById.get(id) ?? []);
+}
+
+/** Handles a click on a link. Heals the link if it is cut, and otherwise cuts it. */
 export function handleLinkClick(session: NetworkSession, link: string): Promise<void> {
   const { model } = session;
-  const { states, faults } = model.changes;
-  const affecting = [...faults].filter(
-    (id) => faultyLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0,
-  );
-  if (affecting.length > 0) return healFaults(session, affecting);
+  const cuts = findCuts(model, link).map(({ id }) => id);
+  if (cuts.length > 0) return healFaults(session, cuts);
   const cut = cutLink(session, model.nodes.namesOf(parseLinkKey(link)) as [string, string]);
   return cut.then(() => void (session.statusText.value += ' Click the link again to heal it.'));
 }

@@ -94,10 +94,10 @@ const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
 export function describeEvent(entry: EventListEntry, names: NameSources): string {
   if (entry.kind === 'change') return describeChanges(entry.changes, names);
   if (entry.kind === 'member') return describeReport(entry.report, names);
-  const { origin, id, text } = entry.rumor;
+  const { origin, label, text } = entry.rumor;
   return text === ''
-    ? `${nodeNameOf(origin)} published message ${id}`
-    : `${nodeNameOf(origin)} published “${truncate(text, MAX_QUOTED_CHARACTERS)}”`;
+    ? `${nodeNameOf(origin)} published ${label}`
+    : `${nodeNameOf(origin)} published ${label} “${truncate(text, MAX_QUOTED_CHARACTERS)}”`;
 }
 
 /** The state in which nodes list a member after each kind of change. */

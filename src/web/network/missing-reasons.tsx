@@ -1,7 +1,9 @@
 // The "Explain missing messages" feature, which uses the Explain RPC to show why a network has not converged.
 
+import { CircleHelp } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import type { ExplainResponse } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { Callout } from '../ui/components.js';
 import { CommandError } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { linkKey, type NodeTable } from './model/changes.js';
@@ -24,6 +26,7 @@ export function ExplainMissingButton({ session }: { readonly session: NetworkSes
         aria-expanded={isExplanationOpen.value}
         onClick={() => (isExplanationOpen.value = !isExplanationOpen.value)}
       >
+        <CircleHelp />
         Explain missing messages
       </button>
       {isExplanationOpen.value && <MissingReasons session={session} />}
@@ -46,10 +49,10 @@ function MissingReasons({ session: { api, name: network, model, selection } }: {
     return () => selection.clearHighlights();
   }, [response.value, model, selection]);
   return (
-    <div class="explanation" role="status">
+    <Callout role="status">
       <CommandError of={{ error }} />
-      <p class="text">{response.value?.description}</p>
-    </div>
+      <div class="text">{response.value?.description ?? (error.value === '' && 'Looking for the cause…')}</div>
+    </Callout>
   );
 }
 

@@ -2,13 +2,15 @@
 // another one with the same name.
 
 import { useSignal } from '@preact/signals';
+import { Info, MousePointerClick, Pause, Zap } from 'lucide-preact';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from '../api/api.js';
 import { LessonCard } from '../lessons/lesson-card.js';
 import { type Lesson, LessonRunner } from '../lessons/lesson-runner.js';
+import { Badge } from '../ui/components.js';
 import { ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { useAnimationFrame, useTitle } from '../ui/hooks.js';
-import { handleLinkClick, handleNodeClick } from './commands.js';
+import { findCuts, handleLinkClick, handleNodeClick } from './commands.js';
 import type { GraphClickHandlers } from './graph/graph-overlay.js';
 import { GraphView } from './graph/graph-view.js';
 import { Legend } from './graph/legend.js';
@@ -45,26 +47,52 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   return (
     <div class={`network ${areSidePanelsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`} key={replacements.value}>
       <ConnectionBanner of={session.watcher} />
-      {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
-      <GraphView session={session} handlers={createClickHandlers(session, runner)} />
-      <Legend session={session} />
-      {areSidePanelsOpen.value && <Timeline session={session} />}
+      <div class="card stage">
+        {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
+        <GraphView session={session} handlers={createClickHandlers(session, runner)} />
+        <Legend session={session} />
+        {areSidePanelsOpen.value && <Timeline session={session} />}
+      </div>
       {areSidePanelsOpen.value && <Panels session={session} />}
     </div>
   );
 }
 
-/** Displays the result of the last command, or a usage hint if there is none. */
-function Caption({ session: { statusText } }: { readonly session: NetworkSession }) {
+/** Displays the result of the last command, or a usage hint if there is none, next to a summary of the network. */
+function Caption({ session: { statusText, model } }: { readonly session: NetworkSession }) {
   const hint = areSidePanelsOpen.value
-    ? 'Select a node or a link to see the available actions.'
-    : 'Click a node to start a rumor, or click a link to cut it.';
+    ? 'Select a link to cut or heal it. Select a node to crash, pause or inspect it.'
+    : 'Click a node to start a rumor, or click a link to cut or heal it.';
+  const { states, faults } = model.displayedTopology;
+  const present = states.filter((state) => state !== 'removed').length;
+  const up = states.filter((state) => state === 'up').length;
   return (
-    <section class="caption" aria-label="Network status">
+    <section class="caption toolbar" aria-label="Network status">
+      {statusText.value === '' ? <MousePointerClick /> : <Info />}
       <p role="status">{statusText.value || hint}</p>
+      <div class="buttons">
+        {model.info.value?.speed === 0 && <Badge icon={Pause}>Clock stopped</Badge>}
+        {faults.size > 0 && (
+          <Badge tone="bad" icon={Zap}>
+            {faults.size} {faults.size === 1 ? 'fault' : 'faults'}
+          </Badge>
+        )}
+        {present > 0 && (
+          <Badge tone={up === present ? 'good' : 'warn'}>
+            {up}/{present} up
+          </Badge>
+        )}
+      </div>
     </section>
   );
 }
+
+const NODE_CLICK_HINTS = {
+  up: 'Click to start a rumor',
+  paused: 'Click to resume this node',
+  down: 'Click to restart this node',
+  removed: '',
+} as const;
 
 /**
  * Returns the graph's click handlers. If the side panels are open, a click selects a node or link. Otherwise, a click
@@ -72,15 +100,23 @@ function Caption({ session: { statusText } }: { readonly session: NetworkSession
  */
 function createClickHandlers(session: NetworkSession, runner: LessonRunner | undefined): GraphClickHandlers {
   const { selection, model, statusText } = session;
+  const linkAction = (link: string): string => (findCuts(model, link).length > 0 ? 'heal' : 'cut');
   if (areSidePanelsOpen.value)
-    return { onNode: (node) => selection.selectNode(node), onLink: (link) => selection.selectLink(link) };
+    return {
+      onNode: (node) => selection.selectNode(node),
+      onLink: (link) => selection.selectLink(link),
+      describeNodeClick: () => 'Select to see its actions',
+      describeLinkClick: (link) => `Select to ${linkAction(link)} this link`,
+    };
+  const isGuessing = runner?.lesson.historyMs !== undefined;
   const act = (command: Promise<void>): void =>
     void command.catch((error: unknown) => (statusText.value = describeError(error)));
   return {
     onNode: (node) =>
-      runner?.lesson.historyMs !== undefined
-        ? runner.selectSuspect(model.nodes.nameOf(node))
-        : act(handleNodeClick(session, node)),
+      isGuessing ? runner.selectSuspect(model.nodes.nameOf(node)) : act(handleNodeClick(session, node)),
     onLink: (link) => act(handleLinkClick(session, link)),
+    describeNodeClick: (node) =>
+      isGuessing ? 'Click to guess this node' : NODE_CLICK_HINTS[model.changes.states[node] ?? 'removed'],
+    describeLinkClick: (link) => `Click to ${linkAction(link)} this link`,
   };
 }

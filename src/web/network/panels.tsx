@@ -2,8 +2,9 @@
 // selection, spread and report panels have their own files.
 
 import { useSignal } from '@preact/signals';
-import { nodeNameOf } from '../../core/protocol/epoch.js';
+import { CircleDot, History, MessagesSquare, Split, Unplug, Zap } from 'lucide-preact';
 import { RecentCalls } from '../calls/calls.js';
+import { Card } from '../ui/components.js';
 import {
   CommandButton,
   CommandForm,
@@ -21,7 +22,7 @@ import { ExplainMissingButton } from './missing-reasons.js';
 import { type NodeLifecycleState, neighborLists } from './model/changes.js';
 import type { TrackedRumor } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
-import { LinkQualityForm, NODE_STATE_LABELS, SelectionPanel } from './selection-panel.js';
+import { LinkQualityForm, NODE_STATE_LABELS, NodeStateBadge, SelectionPanel } from './selection-panel.js';
 import { type NetworkSession } from './session.js';
 import { RumorPanel } from './spread-panel.js';
 
@@ -44,12 +45,11 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
 /** Panel for publishing messages and listing rumors with their delivery progress. */
 function MessagePanel({ session }: { readonly session: NetworkSession }) {
   return (
-    <section aria-labelledby="messages">
-      <h2 id="messages">Messages</h2>
+    <Card title="Messages" icon={MessagesSquare}>
       <SendForm session={session} />
       <RumorList session={session} />
       <ExplainMissingButton session={session} />
-    </section>
+    </Card>
   );
 }
 
@@ -86,19 +86,16 @@ function RumorList({ session }: { readonly session: NetworkSession }) {
   const query = useSignal('');
   const length = useSignal(RUMOR_PAGE_SIZE);
   void session.model.version.value;
-  if (rumors.newest.length === 0) return <p class="quiet">No messages yet.</p>;
+  if (rumors.newest.length === 0) return <p class="quiet">No messages yet. Send one to watch it spread.</p>;
   const found =
     query.value === ''
       ? rumors.newest
-      : rumors.newest.filter(({ origin, id, text }) =>
-          matchesFilter(`${nodeNameOf(origin)} ${id} ${text}`, query.value),
-        );
+      : rumors.newest.filter(({ label, text }) => matchesFilter(`${label} ${text}`, query.value));
   const up = displayedTopology.states.filter((state) => state === 'up').length;
   return (
     <>
-      {rumors.newest.length > FILTER_THRESHOLD && (
-        <SearchField label="Filter messages by origin, ID or text" text={query} />
-      )}
+      {rumors.newest.length > FILTER_THRESHOLD && <SearchField label="Filter messages by ID or text" text={query} />}
+      {found.length === 0 && <p class="quiet">No messages match the filter.</p>}
       <ol class="rumors rows">
         {found.slice(0, length.value).map((rumor) => (
           <RumorRow
@@ -134,9 +131,7 @@ function RumorRow({ session, rumor, text, replicas, up }: RumorRowProps) {
         aria-pressed={rumor === session.displayedRumor}
         onClick={() => session.selectRumor(isSelected ? undefined : rumor.key)}
       >
-        <b>
-          <bdi>{nodeNameOf(rumor.origin)}</bdi> {rumor.id}
-        </b>
+        <bdi class="message-id">{rumor.label}</bdi>
         <span class="text">{text}</span>
         <meter min={0} max={up || 1} value={replicas} aria-hidden="true" />
         <span class="quiet">
@@ -154,25 +149,29 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
   const faults = [...model.displayedTopology.faults].flatMap((id) => model.faultsById.get(id) ?? []);
   const present = model.displayedTopology.states.filter((state) => state !== 'removed').length;
   return (
-    <section aria-labelledby="faults">
-      <h2 id="faults">Faults</h2>
-      {faults.length === 0 && <p class="quiet">No active faults.</p>}
+    <Card title="Faults" icon={Zap}>
+      {faults.length === 0 && <p class="quiet">No active faults. To cut a link, select it in the graph.</p>}
       <ul class="faults">
         {faults.map((fault) => (
           <li key={fault.id}>
-            {fault.description} <CommandButton onCommand={() => healFaults(session, [fault.id])}>Heal</CommandButton>
+            <Unplug />
+            <p>{fault.description}</p>
+            <CommandButton class="small" onCommand={() => healFaults(session, [fault.id])}>
+              Heal
+            </CommandButton>
           </li>
         ))}
       </ul>
       <div class="buttons">
         {faults.length > 1 && <CommandButton onCommand={() => healFaults(session, [])}>Heal all</CommandButton>}
         <CommandButton disabled={present < 2} onCommand={() => partition(session, splitNodesInHalf(model))}>
+          <Split />
           Partition the network
         </CommandButton>
       </div>
       <h3>All links</h3>
       <LinkQualityForm session={session} between={undefined} />
-    </section>
+    </Card>
   );
 }
 
@@ -188,9 +187,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
   const found = findNodes(session, query.value);
   const neighbors = neighborLists(model.displayedTopology);
   return (
-    <section aria-labelledby="nodes">
-      <h2 id="nodes">Nodes</h2>
-      <SearchField label="Filter nodes by name or state" text={query} />
+    <Card title="Nodes" icon={CircleDot} actions={<SearchField label="Filter nodes by name or state" text={query} />}>
       <div class="node-list">
         <Table columns={['Node', 'State', 'Links']}>
           {found.slice(0, length.value).map((node) => (
@@ -203,10 +200,13 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
             />
           ))}
         </Table>
+        {found.length === 0 && (
+          <p class="quiet">{query.value === '' ? 'No nodes yet.' : 'No nodes match the filter.'}</p>
+        )}
         <MoreButton length={length} total={found.length} step={NODE_PAGE_SIZE} />
       </div>
       <AddNodesForm session={session} />
-    </section>
+    </Card>
   );
 }
 
@@ -233,7 +233,9 @@ function NodeRow({ session: { model, selection }, node, state, links }: NodeRowP
           {name}
         </button>
       </th>
-      <td>{NODE_STATE_LABELS[state]}</td>
+      <td>
+        <NodeStateBadge state={state} />
+      </td>
       <td>{links}</td>
     </tr>
   );
@@ -277,8 +279,8 @@ function EventPanel({ session: { model } }: { readonly session: NetworkSession }
   void model.version.value;
   const found = take(listEvents(model), length.value + 1);
   return (
-    <section aria-labelledby="events">
-      <h2 id="events">Events</h2>
+    <Card title="Events" icon={History}>
+      {found.length === 0 && <p class="quiet">No events yet.</p>}
       <ol class="events rows">
         {found.slice(0, length.value).map((entry) => (
           <li key={keyOf(entry)}>
@@ -290,7 +292,7 @@ function EventPanel({ session: { model } }: { readonly session: NetworkSession }
         ))}
       </ol>
       <MoreButton length={length} total={found.length} step={EVENT_PAGE_SIZE} />
-    </section>
+    </Card>
   );
 }
 

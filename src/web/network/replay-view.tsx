@@ -2,12 +2,13 @@
 
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { useSignal } from '@preact/signals';
+import { Link, Play } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Replay, ReplaySchema } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api } from '../api/api.js';
-import { ErrorState, LoadingState, Page } from '../ui/components.js';
-import { CommandButton, CommandError, CopyButton, useCommand } from '../ui/controls.js';
+import { ErrorState, LoadingState, Page, Stat } from '../ui/components.js';
+import { CommandButton, CopyButton, useCommand } from '../ui/controls.js';
 import { asSentence, formatTime } from '../ui/text.js';
 import { decodeReplay, encodeReplay, type ReplayResult, runReplay } from './replay.js';
 import { type NetworkSession, openNetwork } from './session.js';
@@ -35,7 +36,7 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
   if (replay.value === undefined) return <LoadingState>Reading the link…</LoadingState>;
   return (
     <Page title="Replay a run" description="This link contains a recorded run, which the emulator repeats exactly.">
-      <div class="card">
+      <div class="card replay-card">
         {isConfirmed.value ? (
           <ReplayProgress api={api} replay={replay.value} />
         ) : (
@@ -49,11 +50,13 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
 function ReplayConfirmation({ replay, onConfirm }: { readonly replay: Replay; readonly onConfirm: () => void }) {
   return (
     <>
-      <p>
-        This link creates an emulated network on {location.host} and replays {formatTime(fromDuration(replay.endTime))}{' '}
-        of a run, including {replay.actions.filter(({ action }) => action.case !== 'settle').length} commands.
-      </p>
+      <dl class="stats">
+        <Stat label="Duration">{formatTime(fromDuration(replay.endTime))}</Stat>
+        <Stat label="Commands">{replay.actions.filter(({ action }) => action.case !== 'settle').length}</Stat>
+      </dl>
+      <p class="quiet">The replay creates an emulated network on {location.host}.</p>
       <button type="button" class="primary" onClick={onConfirm}>
+        <Play />
         Start replay
       </button>
     </>
@@ -72,10 +75,12 @@ function ReplayProgress({ api, replay }: { readonly api: Api; readonly replay: R
     });
     return () => stop.abort();
   }, [api, replay, command, progress]);
+  if (command.error.value !== '')
+    return <ErrorState title="Cannot replay the run">{asSentence(command.error.value)}</ErrorState>;
   return (
     <>
-      {command.error.value === '' && <progress aria-label="Replay progress" value={progress.value} />}
-      <CommandError of={command} />
+      <p>Replaying the run…</p>
+      <progress aria-label="Replay progress" value={progress.value} />
     </>
   );
 }
@@ -104,13 +109,16 @@ export function ShareRun({ session: { api, name: network } }: { readonly session
     link.value = { address, replay, omitted };
   };
   return (
-    <div class="replay">
+    <div>
       <h3>Share this run</h3>
       <p class="quiet">
         Create a link that replays this run up to the current time in any Peerster web UI. All the data is stored in the
         URL fragment.
       </p>
-      <CommandButton onCommand={createLink}>Create link</CommandButton>
+      <CommandButton onCommand={createLink}>
+        <Link />
+        Create link
+      </CommandButton>
       {link.value !== undefined && <LinkDetails link={link.value} />}
     </div>
   );
@@ -119,13 +127,13 @@ export function ShareRun({ session: { api, name: network } }: { readonly session
 function LinkDetails({ link: { address, replay, omitted } }: { readonly link: ReplayLink }) {
   return (
     <>
-      <p>
+      <p class="share-link">
         <input
           readOnly
           aria-label="Link to this run"
           value={address}
           onFocus={({ currentTarget }) => currentTarget.select()}
-        />{' '}
+        />
         <CopyButton text={address} what="the link" />
       </p>
       {replay.digest !== '' && (

@@ -1,8 +1,10 @@
 // The Report panel, which displays a network's outcome so far and compares its metrics with their lower bounds.
 
+import { ClipboardCheck } from 'lucide-preact';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { formatPercent } from '../../core/format.js';
 import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { Callout, LoadingState } from '../ui/components.js';
 import { CommandError, Details, Table } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
@@ -19,10 +21,24 @@ const OUTCOMES: Readonly<Record<Outcome, string>> = {
   [Outcome.INVALID]: 'Invalid: the machine was too overloaded for a reliable result',
 };
 
+const OUTCOME_TONES = {
+  [Outcome.UNSPECIFIED]: 'info',
+  [Outcome.PASS]: 'good',
+  [Outcome.FAIL]: 'bad',
+  [Outcome.INVALID]: 'warn',
+} as const;
+
 /** Collapsible panel with the network's report and the controls for sharing the run. Polls only while open. */
 export function ReportPanel({ session }: { readonly session: NetworkSession }) {
   return (
-    <Details title={<h2>Report</h2>}>
+    <Details
+      title={
+        <h2>
+          <ClipboardCheck />
+          Report
+        </h2>
+      }
+    >
       <Report session={session} />
       {session.model.info.value?.engine === NetworkEngine.EMULATED && <ShareRun session={session} />}
     </Details>
@@ -40,14 +56,18 @@ function Report({ session: { api, name: network } }: { readonly session: Network
   return (
     <>
       <CommandError of={{ error }} />
-      {result !== undefined && <p>{OUTCOMES[result.outcome]}.</p>}
-      <ul>
-        {result?.reasons.map((reason) => (
-          <li key={reason}>{reason}</li>
-        ))}
-      </ul>
+      {response.value === undefined && error.value === '' && <LoadingState>Loading the report…</LoadingState>}
+      {result !== undefined && (
+        <Callout tone={OUTCOME_TONES[result.outcome]}>
+          {OUTCOMES[result.outcome]}.
+          {result.reasons.map((reason) => (
+            <p key={reason}>{reason}</p>
+          ))}
+        </Callout>
+      )}
+      {report !== undefined && rows.length === 0 && <p class="quiet">Send a message to see delivery metrics.</p>}
       {rows.length > 0 && (
-        <Table columns={['Metric (all messages)', 'Current', 'Lower bound']}>
+        <Table columns={['All messages', 'Current', 'Lower bound']}>
           {rows.map(({ name, value, bound }) => (
             <tr key={name}>
               <td>{name}</td>

@@ -1,14 +1,17 @@
 // The panel for the selected node or link, and the form that sets packet loss and delay.
 
 import { useSignal } from '@preact/signals';
+import { Cable, CircleDot, HeartPulse, type LucideIcon, Scissors, X } from 'lucide-preact';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
+import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { linkTo } from '../route.js';
-import { CommandButton, CommandForm, ConfirmButton, NumberField } from '../ui/controls.js';
-import { dropsAllPackets } from './command-results.js';
+import { Badge, Card } from '../ui/components.js';
+import { CommandButton, CommandForm, ConfirmButton, IconButton, NumberField } from '../ui/controls.js';
 import {
   cutLink,
-  findFaults,
+  findCuts,
   healFaults,
   type LinkScope,
   linkNodes,
@@ -32,6 +35,36 @@ export function SelectionPanel({ session }: { readonly session: NetworkSession }
   return null;
 }
 
+interface SelectionCardProps {
+  readonly session: NetworkSession;
+  readonly title: string;
+  readonly icon: LucideIcon;
+  readonly badge: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+/** Card for the selected node or link. It scrolls into view, because the selection can be made far down the page. */
+function SelectionCard({ session: { selection }, badge, ...card }: SelectionCardProps) {
+  const container = useRef<HTMLDivElement>(null);
+  useEffect(() => void container.current?.scrollIntoView({ block: 'nearest' }), []);
+  const actions = (
+    <>
+      {badge}
+      <IconButton
+        label="Clear the selection"
+        icon={X}
+        class="ghost small"
+        onClick={() => selection.selectNode(undefined)}
+      />
+    </>
+  );
+  return (
+    <div class="selection" ref={container}>
+      <Card {...card} actions={actions} />
+    </div>
+  );
+}
+
 interface SelectedNodeProps {
   readonly session: NetworkSession;
   readonly node: number;
@@ -44,19 +77,19 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
   const state = model.displayedTopology.states[node] ?? 'removed';
   const neighbors = neighborsOf(model.displayedTopology, node);
   return (
-    <section class="selection" aria-labelledby="selection">
-      <h2 id="selection">{name}</h2>
+    <SelectionCard session={session} title={name} icon={CircleDot} badge={<NodeStateBadge state={state} />}>
       <p>
-        {NODE_STATE_LABELS[state]}. {describeArrival(session, node)}{' '}
+        {describeArrival(session, node)}{' '}
         {state === 'up' && <a href={linkTo(network, name)}>View messages, peers and files</a>}
       </p>
       {neighbors.length > 0 && (
-        <p>
-          Links to{' '}
+        <p class="buttons">
+          <span class="quiet">Links to</span>
           {neighbors.map((other) => (
             <button
               key={other}
               type="button"
+              class="small"
               aria-label={`Link to ${model.nodes.nameOf(other)}`}
               onClick={() => selection.selectLink(linkKey(node, other))}
             >
@@ -67,16 +100,16 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
       )}
       <NodeButtons session={session} node={node} />
       {state !== 'removed' && <AddLinkForm session={session} node={node} revision={model.changes.graphRevision} />}
-    </section>
+    </SelectionCard>
   );
 }
 
 /** Describes when and from which neighbor a node received the displayed rumor. */
 function describeArrival({ model, displayedRumor: rumor }: NetworkSession, node: number): string {
   if (rumor?.isStoredAt(node, model.now) !== true) return '';
-  if (node === rumor.source) return 'This node published the selected message.';
+  if (node === rumor.source) return `Published ${rumor.label}.`;
   const from = rumor.senders[node] ?? -1;
-  return `This node received the selected message ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
+  return `Received ${rumor.label} ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
 }
 
 interface AddLinkFormProps extends SelectedNodeProps {
@@ -94,7 +127,7 @@ function AddLinkForm({ session, node }: AddLinkFormProps) {
   const other = others.includes(chosen.value) ? chosen.value : others[0];
   if (other === undefined) return null;
   return (
-    <p>
+    <p class="buttons">
       <label>
         New link to{' '}
         <select value={other} onChange={({ currentTarget }) => (chosen.value = currentTarget.value)}>
@@ -104,7 +137,7 @@ function AddLinkForm({ session, node }: AddLinkFormProps) {
             </option>
           ))}
         </select>
-      </label>{' '}
+      </label>
       <CommandButton onCommand={() => linkNodes(session, nodes.nameOf(node), other)}>Add link</CommandButton>
     </p>
   );
@@ -120,43 +153,47 @@ function SelectedLink({ session, ends }: SelectedLinkProps) {
   const { model } = session;
   const [a, b] = model.nodes.namesOf(ends) as [string, string];
   const isLinked = model.displayedTopology.links.has(linkKey(...ends));
+  const cuts = findCuts(model, linkKey(...ends));
+  const badge = cuts.length > 0 ? <Badge tone="bad">Cut</Badge> : <Badge tone="good">Up</Badge>;
   return (
-    <section class="selection" aria-labelledby="selection">
-      <h2 id="selection">
-        Link between {a} and {b}
-      </h2>
+    <SelectionCard session={session} title={`Link between ${a} and ${b}`} icon={Cable} badge={isLinked && badge}>
       {isLinked ? (
-        <LinkCommands session={session} between={[a, b]} />
+        <LinkCommands session={session} between={[a, b]} cuts={cuts} />
       ) : (
         <p>
           This link has been removed.{' '}
           <CommandButton onCommand={() => linkNodes(session, a, b)}>Restore link</CommandButton>
         </p>
       )}
-    </section>
+    </SelectionCard>
   );
 }
 
 function LinkCommands({
   session,
   between,
+  cuts,
 }: {
   readonly session: NetworkSession;
   readonly between: readonly [string, string];
+  /** The faults that drop all packets on the link. */
+  readonly cuts: readonly Fault[];
 }) {
-  const cuts = findFaults(session.model, between).filter(dropsAllPackets);
   return (
     <>
       <div class="buttons">
         {cuts.length === 0 ? (
           <CommandButton
+            class="primary"
             title="Drop all packets on this link. The nodes remain neighbors and keep retrying."
             onCommand={() => cutLink(session, between)}
           >
+            <Scissors />
             Cut
           </CommandButton>
         ) : (
           <CommandButton
+            class="primary"
             onCommand={() =>
               healFaults(
                 session,
@@ -164,6 +201,7 @@ function LinkCommands({
               )
             }
           >
+            <HeartPulse />
             Heal
           </CommandButton>
         )}
@@ -175,8 +213,9 @@ function LinkCommands({
         </CommandButton>
       </div>
       <p class="quiet">
-        A cut link is like a broken cable: the nodes keep trying to reach each other. If you remove the link, they are
-        no longer neighbors.
+        {cuts.length === 0
+          ? 'A cut link drops all packets, but the nodes keep retrying. If you remove the link, they are no longer neighbors.'
+          : `Healing ends the ${cuts.map(({ description }) => description).join(' and the ')}.`}
       </p>
       <LinkQualityForm session={session} between={between} />
     </>
@@ -200,7 +239,7 @@ function NodeButtons({ session, node }: SelectedNodeProps) {
             {label}
           </CommandButton>
         ) : (
-          <ConfirmButton key={name} question={confirmation} confirmLabel={label} onCommand={run}>
+          <ConfirmButton key={name} class="danger" question={confirmation} confirmLabel={label} onCommand={run}>
             {label}…
           </ConfirmButton>
         );
@@ -275,3 +314,9 @@ export const NODE_STATE_LABELS: Readonly<Record<NodeLifecycleState, string>> = {
   down: 'Crashed',
   removed: 'Removed',
 };
+
+const NODE_STATE_TONES = { up: 'good', paused: 'warn', down: 'bad', removed: 'neutral' } as const;
+
+export function NodeStateBadge({ state }: { readonly state: NodeLifecycleState }) {
+  return <Badge tone={NODE_STATE_TONES[state]}>{NODE_STATE_LABELS[state]}</Badge>;
+}

@@ -1,10 +1,12 @@
 // The panel that shows how one rumor spread, with a chart of coverage over time. The strategy editor reuses the chart's
 // dimensions, axes and curves.
 
+import { ChartLine, RotateCcw } from 'lucide-preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
-import { nodeNameOf } from '../../core/protocol/epoch.js';
+import { escapeName } from '../../core/protocol/names.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
+import { Card } from '../ui/components.js';
 import { useSampled } from '../ui/hooks.js';
 import type { NodeLifecycleState } from './model/changes.js';
 import { replayRateFor } from './model/playback.js';
@@ -30,17 +32,20 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
     model.playback.playFrom(rumor.publishedAt, replayRateFor(coverage.arrivals.times.at(-1) ?? 0));
   };
   return (
-    <section aria-labelledby="spread">
-      <h2 id="spread">
-        Message {rumor.id} from <bdi>{nodeNameOf(rumor.origin)}</bdi>
-      </h2>
-      <p class="text">{rumor.text}</p>
-      <p class="spread">{describeCoverage(coverage, age)}</p>
-      <button type="button" onClick={replay}>
-        Replay in slow motion
-      </button>
+    <Card
+      title={`Message ${escapeName(rumor.label)}`}
+      icon={ChartLine}
+      actions={
+        <button type="button" class="small" onClick={replay}>
+          <RotateCcw />
+          Replay slowly
+        </button>
+      }
+    >
+      {rumor.text !== '' && <p class="text payload">{rumor.text}</p>}
+      <p class="spread quiet">{describeCoverage(coverage, age)}</p>
       <CoverageChart coverage={coverage} age={age} onSeek={(to) => model.playback.seek(rumor.publishedAt + to)} />
-    </section>
+    </Card>
   );
 }
 

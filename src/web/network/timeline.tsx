@@ -2,11 +2,11 @@
 // change the clock of the emulated network itself.
 
 import { useSignal } from '@preact/signals';
-import { Pause, Play, SkipBack, SkipForward } from 'lucide-preact';
+import { Keyboard, Pause, Play, Radio, SkipBack, SkipForward } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
+import { CommandButton, CommandError, IconButton, Table, useCommand } from '../ui/controls.js';
 import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
 import { adjacentEventTimes } from './event-list.js';
@@ -19,38 +19,69 @@ export function Timeline({ session }: { readonly session: NetworkSession }) {
   useShortcuts(session);
   return (
     <div class="timeline">
-      <Track session={session} />
-      <div class="time-controls">
-        <button
-          type="button"
-          aria-label="Go to the previous event"
+      <div class="segmented">
+        <IconButton
+          label="Go to the previous event"
+          icon={SkipBack}
           onClick={() => seekToAdjacentEvent(session, 'before')}
-        >
-          <SkipBack />
-        </button>
-        <button
-          type="button"
-          aria-label={playback.isPlaying.value ? 'Pause playback' : 'Play'}
+        />
+        <IconButton
+          label={playback.isPlaying.value ? 'Pause playback' : 'Play'}
+          icon={playback.isPlaying.value ? Pause : Play}
           onClick={() => playback.toggle()}
-        >
-          {playback.isPlaying.value ? <Pause /> : <Play />}
-        </button>
-        <button type="button" aria-label="Go to the next event" onClick={() => seekToAdjacentEvent(session, 'after')}>
-          <SkipForward />
-        </button>
-        <PlaybackTime playback={playback} />
-        <button type="button" aria-pressed={playback.isLive.value} onClick={() => playback.goLive()}>
-          Live
-        </button>
+        />
+        <IconButton
+          label="Go to the next event"
+          icon={SkipForward}
+          onClick={() => seekToAdjacentEvent(session, 'after')}
+        />
+      </div>
+      <Track session={session} />
+      <PlaybackTime playback={playback} />
+      <button type="button" aria-pressed={playback.isLive.value} onClick={() => playback.goLive()}>
+        <Radio />
+        Live
+      </button>
+      <div class="timeline-options">
         {info.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
-        <details>
-          <summary>Keyboard shortcuts</summary>
-          Space pauses or resumes playback. The left and right arrow keys step backward and forward; hold Shift to jump
-          between events. Home jumps to the start, and End returns to the live view. When the graph has focus, the arrow
-          keys pan, plus and minus zoom, and 0 resets the view.
-        </details>
+        <ShortcutHelp />
       </div>
     </div>
+  );
+}
+
+/** Keyboard shortcuts, as pairs of the keys and their effect. */
+const SHORTCUT_HELP = [
+  [['Space'], 'Pause or resume playback'],
+  [['←', '→'], 'Step backward or forward'],
+  [['Shift+←', 'Shift+→'], 'Go to the previous or next event'],
+  [['Home', 'End'], 'Go to the start or to the live view'],
+  [['←', '↑', '↓', '→'], 'Pan, if the graph has focus'],
+  [['+', '-', '0'], 'Zoom in, out or to fit, if the graph has focus'],
+] as const;
+
+function ShortcutHelp() {
+  return (
+    <>
+      <button type="button" class="ghost shortcuts-button" popovertarget="shortcuts">
+        <Keyboard />
+        Shortcuts
+      </button>
+      <div id="shortcuts" class="card" popover="auto">
+        <Table caption="Keyboard shortcuts" columns={['Keys', 'Action']}>
+          {SHORTCUT_HELP.map(([keys, action]) => (
+            <tr key={action}>
+              <td>
+                {keys.map((key) => (
+                  <kbd key={key}>{key}</kbd>
+                ))}
+              </td>
+              <td>{action}</td>
+            </tr>
+          ))}
+        </Table>
+      </div>
+    </>
   );
 }
 
@@ -166,7 +197,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
   const command = useCommand();
   const speed = session.model.info.value?.speed ?? 0;
   return (
-    <fieldset class="virtual-time" aria-label="Virtual time">
+    <fieldset class="buttons virtual-time" aria-label="Virtual time">
       <label>
         Speed{' '}
         <select
@@ -183,16 +214,18 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
         </select>
       </label>
       <CommandError of={command} />
-      {STEPS.map(([ms, label]) => (
-        <CommandButton
-          key={ms}
-          isRepeatable
-          title={`Advance by ${label}, then pause`}
-          onCommand={() => advanceVirtualTime(session, ms)}
-        >
-          +{label}
-        </CommandButton>
-      ))}
+      <div class="segmented">
+        {STEPS.map(([ms, label]) => (
+          <CommandButton
+            key={ms}
+            isRepeatable
+            title={`Advance by ${label}, then pause`}
+            onCommand={() => advanceVirtualTime(session, ms)}
+          >
+            +{label}
+          </CommandButton>
+        ))}
+      </div>
     </fieldset>
   );
 }

@@ -2,7 +2,7 @@
 // banner.
 
 import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals';
-import { Check, Copy, Upload } from 'lucide-preact';
+import { Check, Copy, type LucideIcon, Upload } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { type ConnectionState, describeError } from '../api/api.js';
@@ -93,6 +93,24 @@ export function CommandButton({
       </button>
       <CommandError of={command} />
     </>
+  );
+}
+
+interface IconButtonProps {
+  /** Accessible name and tooltip. */
+  readonly label: string;
+  readonly icon: LucideIcon;
+  /** Variant classes, such as `ghost small`. */
+  readonly class?: string;
+  readonly onClick: () => void;
+}
+
+/** Button that displays an icon instead of text. */
+export function IconButton({ label, icon: Icon, class: className = '', onClick }: IconButtonProps) {
+  return (
+    <button type="button" class={`icon-only ${className}`} aria-label={label} title={label} onClick={onClick}>
+      <Icon />
+    </button>
   );
 }
 

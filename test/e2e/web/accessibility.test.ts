@@ -66,7 +66,7 @@ test('the start page, lesson list, not-found page, network list, network view an
   await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
   await page.getByRole('button', { name: 'Send' }).click();
   await page.getByRole('button', { name: 'Partition the network' }).click();
-  await page.getByRole('heading', { name: 'Message 1 from n1' }).waitFor();
+  await page.getByRole('heading', { name: 'Message n1:1' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
 
   await page
@@ -161,7 +161,7 @@ inThoroughMode(() =>
     const nodes = page.getByRole('region', { name: 'Nodes' });
     await page.getByRole('textbox', { name: 'Message from' }).fill('hello \u202e');
     await page.getByRole('button', { name: 'Send' }).click();
-    await page.getByRole('heading', { name: 'Message 1 from evil\\u202egnp.exe' }).waitFor();
+    await page.getByRole('heading', { name: 'Message evil\\u202egnp.exe:1' }).waitFor();
     await nodes.getByRole('button', { name: LONG_NAME, exact: true }).click();
     await check();
     await page.getByRole('button', { name: 'Link to evil\\u202egnp.exe' }).click();

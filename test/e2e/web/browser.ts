@@ -74,7 +74,7 @@ function findContradictions(): void {
         !(isEverywhere && spread === up) &&
         'the summary of the selected message',
       isEverywhere && document.querySelector('.missing button') !== null && 'the button that explains missing messages',
-      !isEverywhere && read('.caption').startsWith('The rumor reached every node, even') && 'the lesson',
+      !isEverywhere && read('.caption p').startsWith('The rumor reached every node, even') && 'the lesson',
       document.querySelector('.legend .fault') !== null &&
         read('.panels').includes('No active faults') &&
         'the list of faults',

@@ -107,7 +107,7 @@ inThoroughMode(() =>
     await page.goto(address);
     await page.getByRole('button', { name: 'Start replay' }).click();
     await expect.poll(() => readCaption(page)).toContain('The replay matches the original run');
-    await page.getByRole('button', { name: /^n1 1 hello/ }).waitFor();
+    await page.getByRole('button', { name: /^n1:1 hello/ }).waitFor();
     await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
   }),
 );

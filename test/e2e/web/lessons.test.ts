@@ -17,7 +17,7 @@ test('the start page of a server without networks opens a lesson, whose network 
   await page.getByText('Click a link to cut it').waitFor();
   await press(/^Link between n1 and/);
   await press(/^n2/);
-  await page.getByText('Click the red link to heal it').waitFor();
+  await page.getByText('Click the dashed link to heal it').waitFor();
   await press(/^Link between n1 and/);
   await page.getByRole('link', { name: 'Next: Spread a rumor at random' }).waitFor();
   expect(await callApi(server.url, 'NetworkService/ListNetworks', {})).toEqual({});

@@ -33,7 +33,7 @@ test('the network view hides private messages, lets the user step through time w
 }) => {
   await createCutNetwork(server.url);
   await page.goto(server.url);
-  const seventh = page.getByRole('button', { name: /^A 7 / });
+  const seventh = page.getByRole('button', { name: /^A:7 / });
   await seventh.waitFor();
   await page.getByText('I am here').first().waitFor();
   expect(await page.getByText('for B only').count()).toBe(0);

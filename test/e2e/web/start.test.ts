@@ -63,7 +63,7 @@ test('the network graph is redrawn after the WebGL context is lost and restored'
   const page = await pages.open({ draws: true, viewport: { width: 480, height: 480 } });
   await create(server.url, 'net');
   await page.goto(server.url);
-  await page.addStyleTag({ content: '.handles { display: none }' });
+  await page.addStyleTag({ content: '.graph > :not(canvas) { display: none }' });
   const canvas = page.getByRole('img', { name: 'Network graph.' });
   /** Counts the distinct colors in a screenshot of the canvas. A blank canvas has one color. */
   const countColors = async (): Promise<number> =>

@@ -115,7 +115,7 @@ test('the introductory lesson advances as rumors spread and a link is cut and he
   await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'linkFailure', value: {} } }] });
   await driver.advanceUntil('Click a node to see whether its rumor still reaches every node');
   await driver.runner.publishFrom('n1');
-  await driver.advanceUntil('Click the red link to heal it');
+  await driver.advanceUntil('Click the dashed link to heal it');
   await driver.runner.heal();
   await driver.advanceUntil('That is gossip');
   expect(driver.runner.isFinished).toBe(true);

@@ -149,10 +149,10 @@ describe('event list', () => {
   test('the event list is sorted newest first and groups similar changes that occur together', () => {
     const model = sampleModel();
     expect([...listEvents(model)].map((entry) => [entry.at, describeEvent(entry, model)])).toEqual([
-      [1_000, 'A published message 2'],
+      [1_000, 'A published A:2'],
       [400, 'n0 restarted without state'],
       [200, 'n0, n1, n2, n3, n4 and 3 more crashed'],
-      [100, 'A published message 1'],
+      [100, 'A published A:1'],
     ]);
   });
 
@@ -160,7 +160,7 @@ describe('event list', () => {
     const model = sampleModel();
     for (const rumor of model.rumors.newest) rumor.text = 'word '.repeat(100);
     const [newest] = listEvents(model);
-    expect(newest && describeEvent(newest, model)).toMatch(/^A published “word .{60,80}…”$/);
+    expect(newest && describeEvent(newest, model)).toMatch(/^A published A:\d+ “word .{60,80}…”$/);
   });
 
   test('describeEvent describes link and fault changes', () => {

@@ -1,6 +1,7 @@
-// Panning and zooming for the network graph. Positions are in layout units, and screen coordinates are in CSS pixels.
+// The viewport of the network graph. Positions are in layout units, and screen coordinates are in CSS pixels.
 
 import { signal } from '@preact/signals';
+import { ZoomTransform } from 'd3-zoom';
 import { LINK_LENGTH } from './force-layout.js';
 
 export interface Point {
@@ -11,14 +12,14 @@ export interface Point {
 /** Margin to leave on each side when zooming to fit the whole network, as a fraction of the viewport size. */
 const MARGIN_FRACTION = 0.09;
 /** Zoom limits, in pixels per layout unit. */
-const ZOOM_LIMITS = { min: 0.02, max: 12 };
+export const ZOOM_LIMITS = { min: 0.02, max: 12 };
 
 /** The visible region of the network graph. Converts between layout coordinates and CSS pixels. */
 export class Camera {
   /** Incremented whenever the camera changes. */
   readonly version = signal(0);
-  private center: Point = { x: 0, y: 0 };
-  private scale = 1;
+  /** Transform from layout coordinates to pixels. */
+  transform = new ZoomTransform(1, 0, 0);
   private size = { width: 1, height: 1 };
   /** Estimated distance between adjacent nodes, in layout units. */
   private spacing = LINK_LENGTH;
@@ -27,14 +28,16 @@ export class Camera {
   /** The node positions from the latest call to `fit`. */
   private positions: readonly Point[] = [];
 
+  /** Changes the size of the viewport and keeps its center in place. */
   resize(width: number, height: number): void {
+    const { k, x, y } = this.transform;
+    const [dx, dy] = [(width - this.size.width) / 2, (height - this.size.height) / 2];
     this.size = { width, height };
-    this.version.value++;
+    this.setTransform(new ZoomTransform(k, x + dx, y + dy));
   }
 
   toPixels({ x, y }: Point): Point {
-    const { center, scale, size } = this;
-    return { x: (x - center.x) * scale + size.width / 2, y: (y - center.y) * scale + size.height / 2 };
+    return { x: this.transform.applyX(x), y: this.transform.applyY(y) };
   }
 
   /** Reports whether a layout position is inside the viewport. */
@@ -44,35 +47,25 @@ export class Camera {
   }
 
   toLayoutPosition({ x, y }: Point): Point {
-    const { center, scale, size } = this;
-    return { x: (x - size.width / 2) / scale + center.x, y: (y - size.height / 2) / scale + center.y };
+    return { x: this.transform.invertX(x), y: this.transform.invertY(y) };
   }
 
   /** Estimated distance between adjacent nodes, in pixels. */
   get spacingPixels(): number {
-    return this.spacing * this.scale;
+    return this.spacing * this.transform.k;
   }
 
   /** Transform from layout coordinates to WebGL clip space, as [scaleX, scaleY, offsetX, offsetY]. */
   get matrix(): readonly [number, number, number, number] {
-    const { center, scale, size } = this;
-    const [x, y] = [(2 * scale) / size.width, (-2 * scale) / size.height];
-    return [x, y, -center.x * x, -center.y * y];
+    const { k, x, y } = this.transform;
+    const { width, height } = this.size;
+    return [(2 * k) / width, (-2 * k) / height, (2 * x) / width - 1, 1 - (2 * y) / height];
   }
 
-  /** Moves the graph by the given number of pixels. */
-  pan(dx: number, dy: number): void {
-    this.center = { x: this.center.x - dx / this.scale, y: this.center.y - dy / this.scale };
-    this.onMoved();
-  }
-
-  /** Zooms by `factor` while keeping the point under the pixel `around` fixed. */
-  zoom(factor: number, around: Point = { x: this.size.width / 2, y: this.size.height / 2 }): void {
-    const position = this.toLayoutPosition(around);
-    this.scale = Math.min(ZOOM_LIMITS.max, Math.max(ZOOM_LIMITS.min, this.scale * factor));
-    const moved = this.toLayoutPosition(around);
-    this.center = { x: this.center.x + position.x - moved.x, y: this.center.y + position.y - moved.y };
-    this.onMoved();
+  /** Applies a transform that the user chose by panning or zooming, and disables automatic fitting. */
+  moveTo(transform: ZoomTransform): void {
+    this.isAutoFit = false;
+    this.setTransform(transform);
   }
 
   /** Fits the whole network into the viewport and re-enables automatic fitting. */
@@ -96,18 +89,17 @@ export class Camera {
     );
     if (!this.isAutoFit) return;
     const { width, height } = this.size;
-    this.center = { x: (left + right) / 2, y: (top + bottom) / 2 };
     const usableFraction = 1 - 2 * MARGIN_FRACTION;
-    this.scale = Math.min(
+    const k = Math.min(
       ZOOM_LIMITS.max,
       (width * usableFraction) / Math.max(right - left, 40),
       (height * usableFraction) / Math.max(bottom - top, 40),
     );
-    this.version.value++;
+    this.setTransform(new ZoomTransform(k, (width - k * (left + right)) / 2, (height - k * (top + bottom)) / 2));
   }
 
-  private onMoved(): void {
-    this.isAutoFit = false;
+  private setTransform(transform: ZoomTransform): void {
+    this.transform = transform;
     this.version.value++;
   }
 }

@@ -4,6 +4,7 @@
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { useAnimationFrame, useSampled } from '../../ui/hooks.js';
+import { findCutLinks } from '../command-results.js';
 import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
@@ -47,6 +48,7 @@ export function GraphOverlay(props: GraphOverlayProps) {
     nodes.length === 0 || model.displayedTopology.links.size > MAX_FOCUSABLE_LINKS
       ? []
       : [...model.displayedTopology.links];
+  const cut = links.length === 0 ? undefined : findCutLinks(model, model.displayedTopology);
   const sides = chooseLabelSides(renderer, nodes, links, (node) => model.nodes.nameOf(node));
   return (
     <div
@@ -64,7 +66,10 @@ export function GraphOverlay(props: GraphOverlayProps) {
       ))}
       {links.map((link) => (
         <OverlayButton key={link} {...props} at={link}>
-          <span class="visually-hidden">Link between {model.nodes.namesOf(parseLinkKey(link)).join(' and ')}</span>
+          <span class="visually-hidden">
+            Link between {model.nodes.namesOf(parseLinkKey(link)).join(' and ')}
+            {cut?.has(link) === true && ' (cut)'}
+          </span>
         </OverlayButton>
       ))}
     </div>
@@ -186,4 +191,8 @@ export interface GraphClickHandlers {
   onNode(node: number): void;
   /** Called with the key of the clicked link. */
   onLink(link: string): void;
+  /** Describes the effect of a click on a node, for a tooltip. */
+  describeNodeClick(node: number): string;
+  /** Describes the effect of a click on a link, for a tooltip. */
+  describeLinkClick(link: string): string;
 }

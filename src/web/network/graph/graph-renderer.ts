@@ -1,7 +1,9 @@
 // Connects a network session to the WebGL scene. On each frame, the renderer uploads the nodes and links if they have
 // changed, animates the layout and draws the scene. It also performs hit testing.
 
+import { signal } from '@preact/signals';
 import { placeClusterNodes } from '../cluster/cluster-layout.js';
+import { findCutLinks } from '../command-results.js';
 import { faultyLinks, linkKey, parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import { Camera, type Point } from './camera.js';
@@ -24,6 +26,8 @@ export class GraphRenderer {
   readonly layout = new AnimatedLayout();
   /** Incremented whenever nodes move. Zero until the first positions are available. */
   layoutVersion = 0;
+  /** Whether the first frame has been drawn. */
+  readonly hasDrawn = signal(false);
   private readonly scene: Scene;
   private theme: Theme;
   private topology: TopologySnapshot;
@@ -68,13 +72,14 @@ export class GraphRenderer {
       this.scene.setPositions(this.layout.positions);
       this.fit();
     }
-    if (this.layoutVersion > 0 && this.scene.isReady)
-      this.scene.draw({
-        time: playback.displayedTime.value,
-        rate: playback.pace,
-        theme: this.theme,
-        camera: this.camera,
-      });
+    if (this.layoutVersion === 0 || !this.scene.isReady) return;
+    this.scene.draw({
+      time: playback.displayedTime.value,
+      rate: playback.pace,
+      theme: this.theme,
+      camera: this.camera,
+    });
+    this.hasDrawn.value = true;
   }
 
   /** Terminates the layout worker. */
@@ -160,12 +165,13 @@ export class GraphRenderer {
     const { model, selection } = this.session;
     const highlights = withMember(selection.highlights.value.links, selection.link.value);
     const faulty = faultyLinks(model, this.topology);
+    const cut = findCutLinks(model, this.topology);
     const style = (key: string): LinkStyle =>
-      highlights.has(key) ? 'marked' : faulty.has(key) ? 'faulty' : used.has(key) ? 'used' : 'plain';
+      highlights.has(key) ? 'marked' : cut.has(key) ? 'failed' : used.has(key) ? 'used' : 'plain';
     this.scene.setLinks(
       [...new Set([...this.topology.links, ...highlights])].map((key) => {
         const [a, b] = parseLinkKey(key);
-        return { a, b, style: style(key) };
+        return { a, b, style: style(key), pattern: cut.has(key) ? 'cut' : faulty.has(key) ? 'dotted' : 'solid' };
       }),
     );
   }

@@ -1,34 +1,57 @@
-// The interactive network graph. This component owns the canvas and handles pointer and keyboard input. `GraphRenderer`
-// draws the frames.
+// The interactive network graph. This component owns the canvas and handles clicks, hovering and keyboard input.
+// `Gestures` handles panning and zooming, and `GraphRenderer` draws the frames.
 
 import { type ReadonlySignal, useSignal } from '@preact/signals';
+import { Maximize, Minus, Plus, Waypoints } from 'lucide-preact';
 import type { RefObject } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
+import { EmptyState, ErrorState, LoadingState } from '../../ui/components.js';
+import { IconButton } from '../../ui/controls.js';
 import { useAnimationFrame } from '../../ui/hooks.js';
+import { asSentence } from '../../ui/text.js';
+import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
+import { Gestures } from './gestures.js';
 import { type GraphClickHandlers, GraphOverlay } from './graph-overlay.js';
 import { GraphRenderer } from './graph-renderer.js';
 import { nodeSize } from './scene.js';
 
-/** Pan distance in pixels and zoom factor for one key press. */
-const KEY_STEP = { pan: 60, zoom: 1.25 };
-/** Distance that the pointer must move before a click becomes a drag, in pixels. */
-const DRAG_THRESHOLD_PX = 5;
+/** Pan distance in pixels and zoom factor for one press of a key or button. */
+const STEP = { pan: 60, zoom: 1.25 };
+
+interface GraphViewProps {
+  readonly session: NetworkSession;
+  readonly handlers: GraphClickHandlers;
+}
 
 /**
  * Displays the network graph, with clickable nodes and links, draggable nodes, panning and zooming. The node list
  * provides the same information as text.
  */
-export function GraphView({
-  session,
-  handlers,
-}: {
-  readonly session: NetworkSession;
-  readonly handlers: GraphClickHandlers;
-}) {
-  const { canvas, renderer, problem } = useRenderer(session);
-  const isDragging = useRef(false);
+export function GraphView({ session, handlers }: GraphViewProps) {
+  const { canvas, renderer, gestures, problem } = useRenderer(session);
+  const hovered = useSignal<Point | undefined>(undefined);
+  const moves: Readonly<Record<string, () => void>> = {
+    ArrowLeft: () => gestures.current?.pan(STEP.pan, 0),
+    ArrowRight: () => gestures.current?.pan(-STEP.pan, 0),
+    ArrowUp: () => gestures.current?.pan(0, STEP.pan),
+    ArrowDown: () => gestures.current?.pan(0, -STEP.pan),
+    '+': () => gestures.current?.zoom(STEP.zoom),
+    '-': () => gestures.current?.zoom(1 / STEP.zoom),
+    '0': () => renderer.value?.camera.reset(),
+  };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const move = moves[event.key];
+    if (move === undefined || event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    move();
+  };
+  const onClick = (event: MouseEvent): void => {
+    const target = event.detail < 2 && renderer.value ? findTarget(pixelOf(event), renderer.value) : undefined;
+    if (typeof target === 'string') handlers.onLink(target);
+    else if (target !== undefined) handlers.onNode(target);
+  };
   return (
     <div class="graph">
       <canvas
@@ -36,72 +59,82 @@ export function GraphView({
         tabIndex={0}
         role="img"
         aria-label="Network graph. Use the arrow keys to pan, and plus and minus to zoom. The node list shows the same information as text."
-        onKeyDown={(event) => renderer.value !== undefined && onKey(event, renderer.value)}
-        onWheel={(event) => {
-          event.preventDefault();
-          renderer.value?.camera.zoom(Math.exp(-event.deltaY / 400), pixelOf(event));
-        }}
-        onPointerDown={(event) => renderer.value !== undefined && onPointerDown(event, renderer.value, isDragging)}
-        onClick={(event) => {
-          if (!isDragging.current && event.detail < 2 && renderer.value !== undefined)
-            dispatchClick(pixelOf(event), renderer.value, handlers);
-        }}
+        onKeyDown={onKeyDown}
+        onClick={onClick}
+        onPointerMove={(event) => (hovered.value = event.buttons === 0 ? pixelOf(event) : undefined)}
+        onPointerLeave={() => (hovered.value = undefined)}
       />
-      {problem.value !== '' && <p role="alert">{problem.value}</p>}
-      {renderer.value !== undefined && <GraphOverlay renderer={renderer.value} session={session} handlers={handlers} />}
+      {renderer.value !== undefined && (
+        <>
+          <GraphOverlay renderer={renderer.value} session={session} handlers={handlers} />
+          <Tooltip renderer={renderer.value} session={session} handlers={handlers} pixel={hovered} />
+          <div class="zoom segmented" role="group" aria-label="Zoom">
+            {ZOOM_BUTTONS.map(({ key, label, Icon }) => (
+              <IconButton key={key} label={label} icon={Icon} onClick={() => moves[key]?.()} />
+            ))}
+          </div>
+        </>
+      )}
+      <GraphPlaceholder session={session} problem={problem.value} hasDrawn={renderer.value?.hasDrawn.value === true} />
     </div>
   );
 }
 
-function onKey(event: KeyboardEvent, { camera }: GraphRenderer): void {
-  const moves: Readonly<Record<string, () => void>> = {
-    ArrowLeft: () => camera.pan(KEY_STEP.pan, 0),
-    ArrowRight: () => camera.pan(-KEY_STEP.pan, 0),
-    ArrowUp: () => camera.pan(0, KEY_STEP.pan),
-    ArrowDown: () => camera.pan(0, -KEY_STEP.pan),
-    '+': () => camera.zoom(KEY_STEP.zoom),
-    '-': () => camera.zoom(1 / KEY_STEP.zoom),
-    '0': () => camera.reset(),
-  };
-  const move = moves[event.key];
-  if (move === undefined) return;
-  event.preventDefault();
-  move();
+/** The zoom buttons, each with the key that has the same effect. */
+const ZOOM_BUTTONS = [
+  { key: '-', label: 'Zoom out', Icon: Minus },
+  { key: '+', label: 'Zoom in', Icon: Plus },
+  { key: '0', label: 'Zoom to fit', Icon: Maximize },
+] as const;
+
+interface GraphPlaceholderProps {
+  readonly session: NetworkSession;
+  readonly problem: string;
+  readonly hasDrawn: boolean;
+}
+
+/** Explains why the canvas is blank. Renders nothing while the graph is visible. */
+function GraphPlaceholder({ session, problem, hasDrawn }: GraphPlaceholderProps) {
+  if (problem !== '')
+    return (
+      <ErrorState title="Cannot draw the network">{asSentence(problem)} The panels under Tools still work.</ErrorState>
+    );
+  if (session.model.displayedTopology.states.every((state) => state === 'removed'))
+    return (
+      <EmptyState icon={Waypoints} title="This network is empty">
+        Add nodes in the Nodes panel under Tools.
+      </EmptyState>
+    );
+  return hasDrawn ? null : <LoadingState>Drawing the network…</LoadingState>;
+}
+
+interface TooltipProps extends GraphViewProps {
+  readonly renderer: GraphRenderer;
+  /** Position of the pointer, or undefined if the pointer is not hovering over the graph. */
+  readonly pixel: ReadonlySignal<Point | undefined>;
+}
+
+/** Names the node or link under the pointer and describes the effect of a click. */
+function Tooltip({ renderer, session: { model }, handlers, pixel: { value: pixel } }: TooltipProps) {
+  if (pixel === undefined) return null;
+  void model.version.value;
+  const target = findTarget(pixel, renderer);
+  if (target === undefined) return null;
+  const isLink = typeof target === 'string';
+  return (
+    <div class="tooltip" aria-hidden="true" style={{ '--x': `${pixel.x}px`, '--y': `${pixel.y}px` }}>
+      <b>{model.nodes.namesOf(isLink ? parseLinkKey(target) : [target]).join(' – ')}</b>
+      {isLink ? handlers.describeLinkClick(target) : handlers.describeNodeClick(target)}
+    </div>
+  );
 }
 
 /**
- * Dispatches a click to a node or a link. A direct hit on a node takes priority, then a nearby link, then a nearby
- * node. This order keeps short links selectable on touch screens.
+ * Returns the index of the node or the key of the link at a pixel. A direct hit on a node takes priority, then a nearby
+ * link, then a nearby node. This order keeps short links selectable on touch screens.
  */
-function dispatchClick(pixel: Point, renderer: GraphRenderer, handlers: GraphClickHandlers): void {
-  const hit = renderer.nodeAt(pixel, nodeSize(renderer.camera) / 2);
-  const link = hit === undefined ? renderer.linkAt(pixel) : undefined;
-  const node = hit ?? renderer.nodeAt(pixel);
-  if (link !== undefined) handlers.onLink(link);
-  else if (node !== undefined) handlers.onNode(node);
-}
-
-/** Starts a drag that moves the node under the pointer, or pans the graph if there is no node. */
-function onPointerDown(event: PointerEvent, renderer: GraphRenderer, isDragging: RefObject<boolean>): void {
-  isDragging.current = false;
-  const [begin, node] = [pixelOf(event), renderer.nodeAt(pixelOf(event))];
-  capturePointer(event, (move) => {
-    const pixel = pixelOf(move);
-    isDragging.current ||= Math.hypot(pixel.x - begin.x, pixel.y - begin.y) > DRAG_THRESHOLD_PX;
-    if (!isDragging.current) return;
-    if (node === undefined) renderer.camera.pan(move.movementX, move.movementY);
-    else renderer.layout.pin(node, renderer.camera.toLayoutPosition(pixel));
-  });
-}
-
-/** Captures the pointer and calls `onMove` until the pointer is released. */
-function capturePointer(event: PointerEvent, onMove: (event: PointerEvent) => void): void {
-  const element = event.currentTarget as HTMLCanvasElement;
-  element.setPointerCapture(event.pointerId);
-  const end = new AbortController();
-  element.addEventListener('pointermove', onMove, { signal: end.signal });
-  for (const name of ['pointerup', 'pointercancel'] as const)
-    element.addEventListener(name, () => end.abort(), { signal: end.signal });
+function findTarget(pixel: Point, renderer: GraphRenderer): number | string | undefined {
+  return renderer.nodeAt(pixel, nodeSize(renderer.camera) / 2) ?? renderer.linkAt(pixel) ?? renderer.nodeAt(pixel);
 }
 
 function pixelOf({ offsetX, offsetY }: MouseEvent): Point {
@@ -111,6 +144,7 @@ function pixelOf({ offsetX, offsetY }: MouseEvent): Point {
 interface RendererState {
   readonly canvas: RefObject<HTMLCanvasElement | null>;
   readonly renderer: ReadonlySignal<GraphRenderer | undefined>;
+  readonly gestures: RefObject<Gestures | undefined>;
   /** Error message if rendering failed, or an empty string. */
   readonly problem: ReadonlySignal<string>;
 }
@@ -141,7 +175,12 @@ function useRenderer(session: NetworkSession): RendererState {
     );
   }, [session, attempt, renderer, contextRestores, contextRestores.value]);
   useAnimationFrame(useCallback((elapsed) => attempt(() => renderer.value?.draw(elapsed)), [attempt, renderer]));
-  return { canvas, renderer, problem };
+  const gestures = useRef<Gestures | undefined>(undefined);
+  useEffect(() => {
+    gestures.current = renderer.value && new Gestures(canvas.current as HTMLCanvasElement, renderer.value);
+    return () => gestures.current?.close();
+  }, [renderer.value]);
+  return { canvas, renderer, gestures, problem };
 }
 
 /**

@@ -1,3 +1,5 @@
+import { X } from 'lucide-preact';
+import { dropsAllPackets } from '../command-results.js';
 import { PACKET_COLORS } from '../model/packet-history.js';
 import type { NetworkSession } from '../session.js';
 import { MAX_TRACED_LINKS } from './graph-renderer.js';
@@ -12,7 +14,7 @@ const PACKET_LABELS = {
 } as const;
 
 /**
- * Explains the colors in the graph. Entries for faults, stopped nodes and uncommon packets appear only when relevant.
+ * Explains the colors and line patterns in the graph. Entries for faults, stopped nodes and uncommon packets appear only when relevant.
  */
 export function Legend({ session }: { readonly session: NetworkSession }) {
   const { model, displayedRumor, textComparison } = session;
@@ -21,6 +23,7 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
   const delivered = displayedRumor?.countReplicas(states, time) ?? 0;
   const up = states.filter((state) => state === 'up').length;
   const hasStoppedNodes = states.some((state) => state === 'down' || state === 'paused');
+  const isCut = [...faults].map((id) => dropsAllPackets(model.faultsById.get(id)));
   return (
     <ul class="legend" aria-label="Legend">
       <li class="source">Origin</li>
@@ -39,7 +42,13 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
           {PACKET_LABELS[color]}
         </li>
       ))}
-      {faults.size > 0 && <li class="fault">Cut or faulty link</li>}
+      {isCut.includes(true) && (
+        <li class="fault cut">
+          <X />
+          Cut link
+        </li>
+      )}
+      {isCut.includes(false) && <li class="fault degraded">Degraded link</li>}
       {hasStoppedNodes && <li class="off">Crashed or paused</li>}
     </ul>
   );

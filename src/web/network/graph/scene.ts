@@ -28,7 +28,7 @@ export class Scene {
   /** Creates a scene on a canvas. Throws an Error if the browser does not support WebGL 2. */
   static create(canvas: HTMLCanvasElement, model: NetworkModel): Scene {
     const gl = canvas.getContext('webgl2', { antialias: true, premultipliedAlpha: false });
-    if (gl === null) throw new Error('cannot draw the network: this browser does not support WebGL 2');
+    if (gl === null) throw new Error('this browser does not support WebGL 2');
     return new Scene(gl, model);
   }
 
@@ -187,38 +187,63 @@ class NodeLayer {
  * Visual style of a link.
  *
  * - `used`: the displayed rumor was delivered over the link.
- * - `faulty`: an active fault affects the link.
+ * - `failed`: a fault drops all packets on the link.
  * - `marked`: the link is selected or highlighted.
  */
-export type LinkStyle = 'plain' | 'used' | 'faulty' | 'marked';
+export type LinkStyle = 'plain' | 'used' | 'failed' | 'marked';
 
-const LINK_STYLES: readonly LinkStyle[] = ['plain', 'used', 'faulty', 'marked'];
-const LINK_FIELDS = 3;
+const LINK_STYLES: readonly LinkStyle[] = ['plain', 'used', 'failed', 'marked'];
+
+/** Line pattern of a link. A `cut` link is dashed and has a cross at its midpoint. */
+export type LinkPattern = 'solid' | 'dotted' | 'cut';
+
+/** Values of the `pattern` attribute for each pattern. A cut link has three instances: its line and two strokes. */
+const PATTERN_INSTANCES: Readonly<Record<LinkPattern, readonly number[]>> = { solid: [0], dotted: [1], cut: [2, 3, 4] };
+const LINK_FIELDS = 4;
+/** Distance from the center of a cross to its tips as a fraction of the node spacing, with limits in pixels. */
+const CROSS_SIZE = { fraction: 0.18, max: 9, min: 3 };
 /** Line width for each link style, in CSS pixels. */
-const LINK_WIDTHS_PX = Float32Array.of(1.5, 3, 3, 5);
+const LINK_WIDTHS_PX = Float32Array.of(1.5, 3, 2.5, 4);
 
 /** Minimum opacity of plain links. */
 const MIN_LINK_OPACITY = 0.15;
 
-/** Vertex shader for links. Each link is a thin rectangle made of two triangles. */
+/** Vertex shader for links. Each line or stroke is a thin rectangle made of two triangles. */
 const LINK_VERTEX = `
 layout(location=0) in float from; layout(location=1) in float to; layout(location=2) in float look;
-uniform float widths[4]; uniform vec4 colors[4];
-out vec4 color;
+layout(location=3) in float pattern;
+uniform float widths[4]; uniform vec4 colors[4]; uniform float crossSize;
+out vec4 color; out float along; flat out int shape;
 void main() {
   vec2 a = placeOf(from); vec2 b = placeOf(to);
-  vec2 way = normalize((b - a) * camera.xy * screen + vec2(1e-6));
-  float side = gl_VertexID % 2 == 0 ? 0.5 : -0.5;
-  gl_Position = toScreen(gl_VertexID < 2 ? a : b, vec2(way.y, -way.x) * side * widths[int(look)]);
+  vec2 span = (b - a) * camera.xy * screen / 2.0 + vec2(1e-6);
+  vec2 way = normalize(span);
+  float end = gl_VertexID < 2 ? -1.0 : 1.0;
+  float side = (gl_VertexID % 2 == 0 ? 0.5 : -0.5) * widths[int(look)];
+  shape = int(pattern);
+  if (shape < 3) gl_Position = toScreen(end < 0.0 ? a : b, vec2(way.y, -way.x) * side);
+  else {
+    vec2 stroke = normalize(vec2(1, shape == 3 ? 1 : -1));
+    gl_Position = toScreen((a + b) / 2.0, stroke * end * crossSize + vec2(stroke.y, -stroke.x) * side * 1.2);
+  }
+  along = end * length(span) / 2.0 / crossSize;
   color = colors[int(look)];
 }`;
 
-const LINK_FRAGMENT = 'void main() { shown = color; }';
+/** Fragment shader for links. `along` is the distance from the midpoint, in multiples of the size of a cross. */
+const LINK_FRAGMENT = `
+in highp float along; flat in int shape;
+void main() {
+  highp float away = abs(along);
+  bool isGap = shape == 1 ? mod(away, 0.7) > 0.3 : shape == 2 && (away < 1.5 || mod(away, 1.5) > 0.9);
+  shown = isGap ? vec4(0) : color;
+}`;
 
 interface LinkLayerEntry {
   readonly a: number;
   readonly b: number;
   readonly style: LinkStyle;
+  readonly pattern: LinkPattern;
 }
 
 /** Draws the links as lines between nodes. */
@@ -233,8 +258,11 @@ class LinkLayer {
   }
 
   set(links: readonly LinkLayerEntry[]): void {
-    this.count = links.length;
-    this.attributes.set(Float32Array.from(links.flatMap(({ a, b, style }) => [a, b, LINK_STYLES.indexOf(style)])));
+    const data: number[] = [];
+    for (const { a, b, style, pattern } of links)
+      for (const instance of PATTERN_INSTANCES[pattern]) data.push(a, b, LINK_STYLES.indexOf(style), instance);
+    this.count = data.length / LINK_FIELDS;
+    this.attributes.set(Float32Array.from(data));
   }
 
   /**
@@ -250,11 +278,13 @@ class LinkLayer {
       program.uniform('widths'),
       LINK_WIDTHS_PX.map((width) => width * pixelRatio),
     );
+    const crossSize = Math.max(CROSS_SIZE.min, Math.min(CROSS_SIZE.max, spacing * CROSS_SIZE.fraction));
+    gl.uniform1f(program.uniform('crossSize'), crossSize * pixelRatio);
     const opacity = Math.max(MIN_LINK_OPACITY, Math.min(1, (spacing * spacing) / this.count));
-    const { link, reached, faulty, marked } = theme;
+    const { link, reached, failed, marked } = theme;
     gl.uniform4fv(
       program.uniform('colors'),
-      Float32Array.of(...link.subarray(0, 3), opacity, ...reached, ...faulty, ...marked),
+      Float32Array.of(...link.subarray(0, 3), opacity, ...reached, ...failed, ...marked),
     );
     this.attributes.bind();
     gl.drawArraysInstanced(gl.TRIANGLE_STRIP, 0, 4, this.count);
@@ -465,7 +495,7 @@ export interface Theme {
   readonly packets: Float32Array;
   readonly lost: Float32Array;
   readonly link: Float32Array;
-  readonly faulty: Float32Array;
+  readonly failed: Float32Array;
   readonly marked: Float32Array;
   readonly empty: Float32Array;
   readonly reached: Float32Array;
@@ -483,8 +513,8 @@ export function readTheme(element: Element): Theme {
     packets: Float32Array.from(PACKET_COLORS.flatMap((name) => [...color(`packet-${name}`)])),
     lost: color('bad'),
     link: color('link'),
-    faulty: color('bad'),
-    marked: color('accent'),
+    failed: color('link-failed'),
+    marked: color('text'),
     empty: color('node'),
     reached: color('reached'),
     source: color('source'),

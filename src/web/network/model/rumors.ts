@@ -3,7 +3,7 @@
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import { formatPayload } from '../../../core/protocol/content.js';
-import { originOf } from '../../../core/protocol/epoch.js';
+import { nodeNameOf, originOf } from '../../../core/protocol/epoch.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import type { NodeLifecycleState, NodeTable } from './changes.js';
 
@@ -43,6 +43,11 @@ export class TrackedRumor {
 
   get key(): string {
     return rumorKey(this.origin, this.id);
+  }
+
+  /** The message ID as the terminal displays it, for example `n1:3`. */
+  get label(): string {
+    return `${nodeNameOf(this.origin)}:${this.id}`;
   }
 
   /** Records that a node received the rumor. `from` is the sender, or -1 if the node published the rumor. */
@@ -121,7 +126,8 @@ export class RumorTracker {
 
   /** All retained rumors, sorted by publication time with the newest first. */
   get newest(): readonly TrackedRumor[] {
-    this.sorted ??= [...this.byKey.values()].toSorted((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0));
+    // The sort is stable, so reversing first orders rumors that were published while the clock was stopped.
+    this.sorted ??= [...this.byKey.values()].reverse().sort((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0));
     return this.sorted;
   }
 
