@@ -44,7 +44,7 @@ test('a lesson retries a failed CreateNetwork call and accepts only the first an
   await page.getByText('Your answer: Never.').waitFor();
   await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'mine', topology: { name: 'ring', nodes: 5 } });
   await page.getByRole('link', { name: 'Peerster' }).click();
-  await page.getByRole('link', { name: 'mine' }).waitFor();
+  await page.getByRole('navigation', { name: 'Breadcrumb' }).getByText('mine').waitFor();
 });
 
 /** Returns the labels in the network graph that overlap a node. */
