@@ -3,6 +3,7 @@
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import { updateTags } from '../node/control/membership.js';
+import { getScope } from './access/scope.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
 import {
   cancelSearch,
@@ -28,7 +29,7 @@ export function createNodeService(
 ): ServiceHandlers<typeof NodeServiceDefinition> {
   const sender = new MessageSender(context, onPublish);
   return {
-    getNode: () => ({ node: describeNode(context.control, context.version) }),
+    getNode: (_, call) => ({ node: describeNode(context.control, context.version), scope: getScope(call) }),
     sendMessage: (request, call) => sender.send(request, call),
     batchSendMessages: (request, call) => sender.sendBatch(request, call),
     listMessages: (request, call) => listMessages(context, request, call),

@@ -1310,7 +1310,9 @@ func (*GetNodeRequest) Descriptor() ([]byte, []int) {
 type GetNodeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The current state of the node.
-	Node          *Node `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Node *Node `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// The scope of the caller's credentials: `read`, `write` or `admin`. Empty if the node has no access control.
+	Scope         string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1350,6 +1352,13 @@ func (x *GetNodeResponse) GetNode() *Node {
 		return x.Node
 	}
 	return nil
+}
+
+func (x *GetNodeResponse) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
 }
 
 // The identity, settings and counters of a node.
@@ -1393,7 +1402,12 @@ type Node struct {
 	// A summary of the node's view of its cluster. Unset if the node runs without membership.
 	Membership *MembershipSummary `protobuf:"bytes,22,opt,name=membership,proto3" json:"membership,omitempty"`
 	// True if the node encrypts and authenticates its gossip traffic with a cluster key.
-	Encrypted     bool `protobuf:"varint,23,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	Encrypted bool `protobuf:"varint,23,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	// The current time on the node's clock, which is virtual in an emulated network. Use it to compute rates from the
+	// counters, and ages from the node's other timestamps.
+	CurrentTime *timestamppb.Timestamp `protobuf:"bytes,24,opt,name=current_time,json=currentTime,proto3" json:"current_time,omitempty"`
+	// The offset of the newest message in the log, or 0 if the node has not accepted any message.
+	NewestOffset  uint64 `protobuf:"varint,25,opt,name=newest_offset,json=newestOffset,proto3" json:"newest_offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1545,6 +1559,20 @@ func (x *Node) GetEncrypted() bool {
 		return x.Encrypted
 	}
 	return false
+}
+
+func (x *Node) GetCurrentTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CurrentTime
+	}
+	return nil
+}
+
+func (x *Node) GetNewestOffset() uint64 {
+	if x != nil {
+		return x.NewestOffset
+	}
+	return 0
 }
 
 // A summary of a node's view of its cluster. The member counts include the node itself.
@@ -1811,7 +1839,9 @@ type NodeStorage struct {
 	DataDirectory string `protobuf:"bytes,1,opt,name=data_directory,json=dataDirectory,proto3" json:"data_directory,omitempty"`
 	// The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
 	// met.
-	SyncMode      SyncMode `protobuf:"varint,2,opt,name=sync_mode,json=syncMode,proto3,enum=peerster.v1.SyncMode" json:"sync_mode,omitempty"`
+	SyncMode SyncMode `protobuf:"varint,2,opt,name=sync_mode,json=syncMode,proto3,enum=peerster.v1.SyncMode" json:"sync_mode,omitempty"`
+	// True while the disk is full. The node accepts no messages until space becomes available.
+	Full          bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1858,6 +1888,13 @@ func (x *NodeStorage) GetSyncMode() SyncMode {
 		return x.SyncMode
 	}
 	return SyncMode_SYNC_MODE_UNSPECIFIED
+}
+
+func (x *NodeStorage) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
 }
 
 // Request message for NodeService.SendMessage.
@@ -6348,9 +6385,10 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value\x12\x12\n" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\"\x10\n" +
-	"\x0eGetNodeRequest\"8\n" +
+	"\x0eGetNodeRequest\"N\n" +
 	"\x0fGetNodeResponse\x12%\n" +
-	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xb3\x05\n" +
+	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\x97\x06\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -6373,7 +6411,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"membership\x18\x16 \x01(\v2\x1e.peerster.v1.MembershipSummaryR\n" +
 	"membership\x12\x1c\n" +
-	"\tencrypted\x18\x17 \x01(\bR\tencrypted\"\xac\x02\n" +
+	"\tencrypted\x18\x17 \x01(\bR\tencrypted\x12=\n" +
+	"\fcurrent_time\x18\x18 \x01(\v2\x1a.google.protobuf.TimestampR\vcurrentTime\x12#\n" +
+	"\rnewest_offset\x18\x19 \x01(\x04R\fnewestOffset\"\xac\x02\n" +
 	"\x11MembershipSummary\x12\x16\n" +
 	"\x06joined\x18\x01 \x01(\bR\x06joined\x12\x1f\n" +
 	"\valive_count\x18\x02 \x01(\rR\n" +
@@ -6400,10 +6440,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\aSigning\x12\x1d\n" +
 	"\n" +
 	"public_key\x18\x01 \x01(\tR\tpublicKey\x12%\n" +
-	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"h\n" +
+	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"|\n" +
 	"\vNodeStorage\x12%\n" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
-	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\"\xf9\x01\n" +
+	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\x12\x12\n" +
+	"\x04full\x18\x03 \x01(\bR\x04full\"\xf9\x01\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +
@@ -6936,125 +6977,126 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	21,  // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
 	20,  // 12: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
 	19,  // 13: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	91,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	97,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
-	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	97,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	97,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	27,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	97,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	27,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	97,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	32,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	33,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	34,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	10,  // 28: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	41,  // 29: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	41,  // 30: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	96,  // 31: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,   // 32: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,   // 33: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	5,   // 34: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
-	6,   // 35: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	96,  // 36: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	92,  // 37: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
-	5,   // 38: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	93,  // 39: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	43,  // 40: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	97,  // 41: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	42,  // 42: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	48,  // 43: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	49,  // 44: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	42,  // 45: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	42,  // 46: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 47: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	96,  // 48: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	97,  // 49: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	94,  // 50: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	95,  // 51: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	56,  // 52: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	57,  // 53: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	58,  // 54: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	7,   // 55: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	65,  // 56: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	68,  // 57: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	68,  // 58: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	73,  // 59: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	74,  // 60: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	68,  // 61: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	75,  // 62: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 63: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 64: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	97,  // 65: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 66: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 67: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	32,  // 68: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	88,  // 69: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	8,   // 70: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	96,  // 71: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 72: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 73: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	57,  // 74: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 75: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 76: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	23,  // 77: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	25,  // 78: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	28,  // 79: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	30,  // 80: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	35,  // 81: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	37,  // 82: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	39,  // 83: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	44,  // 84: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	46,  // 85: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	50,  // 86: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	52,  // 87: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	54,  // 88: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	59,  // 89: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	61,  // 90: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	63,  // 91: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	66,  // 92: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	69,  // 93: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	71,  // 94: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	76,  // 95: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	78,  // 96: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	80,  // 97: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	82,  // 98: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	84,  // 99: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	86,  // 100: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	89,  // 101: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 102: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	24,  // 103: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	26,  // 104: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	29,  // 105: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	31,  // 106: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	36,  // 107: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	38,  // 108: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	40,  // 109: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	45,  // 110: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	47,  // 111: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	51,  // 112: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	53,  // 113: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	55,  // 114: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	60,  // 115: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	62,  // 116: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	64,  // 117: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	67,  // 118: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	70,  // 119: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	72,  // 120: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	77,  // 121: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	79,  // 122: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	81,  // 123: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	83,  // 124: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	85,  // 125: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	87,  // 126: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	90,  // 127: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	102, // [102:128] is the sub-list for method output_type
-	76,  // [76:102] is the sub-list for method input_type
-	76,  // [76:76] is the sub-list for extension type_name
-	76,  // [76:76] is the sub-list for extension extendee
-	0,   // [0:76] is the sub-list for field type_name
+	96,  // 14: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	91,  // 15: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	97,  // 16: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	2,   // 17: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	97,  // 18: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	97,  // 19: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,   // 20: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	27,  // 21: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	97,  // 22: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	10,  // 23: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	27,  // 24: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	97,  // 25: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	32,  // 26: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	33,  // 27: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	34,  // 28: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	10,  // 29: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	41,  // 30: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	41,  // 31: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	96,  // 32: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 33: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 34: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	5,   // 35: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	6,   // 36: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	96,  // 37: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	92,  // 38: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	5,   // 39: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	93,  // 40: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	43,  // 41: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	97,  // 42: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	42,  // 43: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	48,  // 44: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	49,  // 45: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	42,  // 46: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	42,  // 47: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 48: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	96,  // 49: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	97,  // 50: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	94,  // 51: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	95,  // 52: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	56,  // 53: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	57,  // 54: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	58,  // 55: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	7,   // 56: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	65,  // 57: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	68,  // 58: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	68,  // 59: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	73,  // 60: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	74,  // 61: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	68,  // 62: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	75,  // 63: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 64: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 65: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	97,  // 66: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 67: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 68: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	32,  // 69: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	88,  // 70: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	8,   // 71: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	96,  // 72: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 73: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 74: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	57,  // 75: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 76: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 77: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	23,  // 78: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	25,  // 79: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	28,  // 80: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	30,  // 81: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	35,  // 82: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	37,  // 83: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	39,  // 84: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	44,  // 85: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	46,  // 86: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	50,  // 87: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	52,  // 88: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	54,  // 89: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	59,  // 90: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	61,  // 91: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	63,  // 92: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	66,  // 93: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	69,  // 94: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	71,  // 95: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	76,  // 96: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	78,  // 97: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	80,  // 98: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	82,  // 99: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	84,  // 100: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	86,  // 101: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	89,  // 102: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 103: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	24,  // 104: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	26,  // 105: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	29,  // 106: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	31,  // 107: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	36,  // 108: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	38,  // 109: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	40,  // 110: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	45,  // 111: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	47,  // 112: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	51,  // 113: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	53,  // 114: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	55,  // 115: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	60,  // 116: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	62,  // 117: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	64,  // 118: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	67,  // 119: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	70,  // 120: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	72,  // 121: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	77,  // 122: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	79,  // 123: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	81,  // 124: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	83,  // 125: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	85,  // 126: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	87,  // 127: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	90,  // 128: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	103, // [103:129] is the sub-list for method output_type
+	77,  // [77:103] is the sub-list for method input_type
+	77,  // [77:77] is the sub-list for extension type_name
+	77,  // [77:77] is the sub-list for extension extendee
+	0,   // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }

@@ -35,6 +35,11 @@ export function limitScope(granted: AccessScope | undefined, requested: unknown)
 /** Metadata key for the caller's scope. A server with access control overwrites the value on every call. */
 export const SCOPE_METADATA_KEY = 'peerster-scope';
 
+/** Returns the caller's scope, or an empty string if the server has no access control. */
+export function getScope({ metadata }: CallContext): string {
+  return metadata.get(SCOPE_METADATA_KEY) ?? '';
+}
+
 /** Reports whether the call arrived on a server that authenticates clients with certificates or tokens. */
 export function hasAccessControl({ metadata }: CallContext): boolean {
   return metadata.has(SCOPE_METADATA_KEY);

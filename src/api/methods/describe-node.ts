@@ -38,6 +38,8 @@ export function describeNode(control: NodeControl, version: string): Node {
     counters: toCountersMessage(control.counters, control.sendErrorCount, control.receiveBufferErrorCount()),
     resumeToken: encodeResumeToken(log, control.info.incarnation, log.end),
     oldestOffset: BigInt(log.oldest + 1),
+    newestOffset: BigInt(log.end),
+    currentTime: toTimestamp(control.wallTime(control.clock.now())),
     signing: signing && { publicKey: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
     storage: describeStorage(control.storage),
     stalls: describeStalls(control),
@@ -76,7 +78,8 @@ function describeStalls(control: NodeControl): ReplicationStall[] {
 
 function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {
   if (storage === undefined) return undefined;
-  return { dataDirectory: storage.directory, syncMode: stringToEnum(SyncMode, storage.sync) };
+  const { directory, sync, full } = storage;
+  return { dataDirectory: directory, syncMode: stringToEnum(SyncMode, sync), full: full !== undefined };
 }
 
 export function getVersionVector({ control, epochOf }: ReadonlyServiceContext): GetVersionVectorResponse {

@@ -117,7 +117,7 @@ function formatSummary(status: NodeStatus): string {
       'Storage',
       storage === undefined
         ? 'in memory'
-        : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})`,
+        : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})${storage.full ? ', disk is full' : ''}`,
     ],
     ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
     ['Peers', formatPeers(status)],

@@ -8,6 +8,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { CallContext } from 'nice-grpc';
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
+import { getScope } from '../../api/access/scope.js';
 import { apiError, type ErrorMessageBuilder } from '../../api/api-error.js';
 import { toSearchMatch } from '../../api/messages/event-messages.js';
 import { paginate } from '../../api/messages/pages.js';
@@ -51,7 +52,7 @@ export function createExternalNodeService(
   };
   const noMembership = unsupported(() => 'does not support cluster membership');
   return {
-    getNode: () => ({ node: describeNode(node, context) }),
+    getNode: (_, call) => ({ node: describeNode(node, context), scope: getScope(call) }),
     sendMessage: createMessageSender(node, onPublish),
     batchSendMessages: unsupported(() => 'cannot publish a batch atomically; send one message at a time'),
     listMessages: (request, call) => listMessages(context, request, call),
@@ -99,6 +100,8 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     stalls: [],
     membership: undefined,
     encrypted: false,
+    newestOffset: BigInt(log.end),
+    currentTime: toTimestamp(control.wallTime(control.clock.now())),
     strategy: record.simple ? 'simple' : 'mongering',
     settings: [],
     startTime: toTimestamp(startTime),

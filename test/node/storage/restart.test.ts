@@ -84,6 +84,7 @@ test('GetNode reports the data directory and the sync mode', async () => {
   expect((await client.getNode({})).node?.storage).toEqual({
     dataDirectory: join(directory, 'data'),
     syncMode: SyncMode.SYNC_MODE_INTERVAL,
+    full: false,
   });
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
 });

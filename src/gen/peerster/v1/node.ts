@@ -864,7 +864,11 @@ export interface GetNodeRequest {
 /** Response message for NodeService.GetNode. */
 export interface GetNodeResponse {
   /** The current state of the node. */
-  node: Node | undefined;
+  node:
+    | Node
+    | undefined;
+  /** The scope of the caller's credentials: `read`, `write` or `admin`. Empty if the node has no access control. */
+  scope: string;
 }
 
 /** The identity, settings and counters of a node. */
@@ -928,6 +932,15 @@ export interface Node {
     | undefined;
   /** True if the node encrypts and authenticates its gossip traffic with a cluster key. */
   encrypted: boolean;
+  /**
+   * The current time on the node's clock, which is virtual in an emulated network. Use it to compute rates from the
+   * counters, and ages from the node's other timestamps.
+   */
+  currentTime:
+    | Timestamp
+    | undefined;
+  /** The offset of the newest message in the log, or 0 if the node has not accepted any message. */
+  newestOffset: bigint;
 }
 
 /** A summary of a node's view of its cluster. The member counts include the node itself. */
@@ -998,6 +1011,8 @@ export interface NodeStorage {
    * met.
    */
   syncMode: SyncMode;
+  /** True while the disk is full. The node accepts no messages until space becomes available. */
+  full: boolean;
 }
 
 /** Request message for NodeService.SendMessage. */
@@ -2947,13 +2962,16 @@ export const GetNodeRequest: MessageFns<GetNodeRequest> = {
 };
 
 function createBaseGetNodeResponse(): GetNodeResponse {
-  return { node: undefined };
+  return { node: undefined, scope: "" };
 }
 
 export const GetNodeResponse: MessageFns<GetNodeResponse> = {
   encode(message: GetNodeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.node !== undefined) {
       Node.encode(message.node, writer.uint32(10).fork()).join();
+    }
+    if (message.scope !== "") {
+      writer.uint32(18).string(message.scope);
     }
     return writer;
   },
@@ -2979,6 +2997,14 @@ export const GetNodeResponse: MessageFns<GetNodeResponse> = {
             message.node = Node.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.scope = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2992,13 +3018,19 @@ export const GetNodeResponse: MessageFns<GetNodeResponse> = {
   },
 
   fromJSON(object: any): GetNodeResponse {
-    return { node: isSet(object.node) ? Node.fromJSON(object.node) : undefined };
+    return {
+      node: isSet(object.node) ? Node.fromJSON(object.node) : undefined,
+      scope: isSet(object.scope) ? globalThis.String(object.scope) : "",
+    };
   },
 
   toJSON(message: GetNodeResponse): unknown {
     const obj: any = {};
     if (message.node !== undefined) {
       obj.node = Node.toJSON(message.node);
+    }
+    if (message.scope !== "") {
+      obj.scope = message.scope;
     }
     return obj;
   },
@@ -3009,6 +3041,7 @@ export const GetNodeResponse: MessageFns<GetNodeResponse> = {
   fromPartial(object: DeepPartial<GetNodeResponse>): GetNodeResponse {
     const message = createBaseGetNodeResponse();
     message.node = (object.node !== undefined && object.node !== null) ? Node.fromPartial(object.node) : undefined;
+    message.scope = object.scope ?? "";
     return message;
   },
 };
@@ -3032,6 +3065,8 @@ function createBaseNode(): Node {
     stalls: [],
     membership: undefined,
     encrypted: false,
+    currentTime: undefined,
+    newestOffset: 0n,
   };
 }
 
@@ -3090,6 +3125,15 @@ export const Node: MessageFns<Node> = {
     }
     if (message.encrypted !== false) {
       writer.uint32(184).bool(message.encrypted);
+    }
+    if (message.currentTime !== undefined) {
+      Timestamp.encode(message.currentTime, writer.uint32(194).fork()).join();
+    }
+    if (message.newestOffset !== 0n) {
+      if (BigInt.asUintN(64, message.newestOffset) !== message.newestOffset) {
+        throw new globalThis.Error("value provided for field message.newestOffset of type uint64 too large");
+      }
+      writer.uint32(200).uint64(message.newestOffset);
     }
     return writer;
   },
@@ -3243,6 +3287,22 @@ export const Node: MessageFns<Node> = {
             message.encrypted = reader.bool();
             continue;
           }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.currentTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.newestOffset = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3296,6 +3356,16 @@ export const Node: MessageFns<Node> = {
         : [],
       membership: isSet(object.membership) ? MembershipSummary.fromJSON(object.membership) : undefined,
       encrypted: isSet(object.encrypted) ? globalThis.Boolean(object.encrypted) : false,
+      currentTime: isSet(object.currentTime)
+        ? fromJsonTimestamp(object.currentTime)
+        : isSet(object.current_time)
+        ? fromJsonTimestamp(object.current_time)
+        : undefined,
+      newestOffset: isSet(object.newestOffset)
+        ? BigInt(object.newestOffset)
+        : isSet(object.newest_offset)
+        ? BigInt(object.newest_offset)
+        : 0n,
     };
   },
 
@@ -3352,6 +3422,12 @@ export const Node: MessageFns<Node> = {
     if (message.encrypted !== false) {
       obj.encrypted = message.encrypted;
     }
+    if (message.currentTime !== undefined) {
+      obj.currentTime = fromTimestamp(message.currentTime).toISOString();
+    }
+    if (message.newestOffset !== 0n) {
+      obj.newestOffset = message.newestOffset.toString();
+    }
     return obj;
   },
 
@@ -3389,6 +3465,12 @@ export const Node: MessageFns<Node> = {
       ? MembershipSummary.fromPartial(object.membership)
       : undefined;
     message.encrypted = object.encrypted ?? false;
+    message.currentTime = (object.currentTime !== undefined && object.currentTime !== null)
+      ? Timestamp.fromPartial(object.currentTime)
+      : undefined;
+    message.newestOffset = (object.newestOffset !== undefined && object.newestOffset !== null)
+      ? BigInt(object.newestOffset)
+      : 0n;
     return message;
   },
 };
@@ -3967,7 +4049,7 @@ export const Signing: MessageFns<Signing> = {
 };
 
 function createBaseNodeStorage(): NodeStorage {
-  return { dataDirectory: "", syncMode: 0 };
+  return { dataDirectory: "", syncMode: 0, full: false };
 }
 
 export const NodeStorage: MessageFns<NodeStorage> = {
@@ -3977,6 +4059,9 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     }
     if (message.syncMode !== 0) {
       writer.uint32(16).int32(message.syncMode);
+    }
+    if (message.full !== false) {
+      writer.uint32(24).bool(message.full);
     }
     return writer;
   },
@@ -4010,6 +4095,14 @@ export const NodeStorage: MessageFns<NodeStorage> = {
             message.syncMode = reader.int32() as any;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.full = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4034,6 +4127,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
         : isSet(object.sync_mode)
         ? syncModeFromJSON(object.sync_mode)
         : 0,
+      full: isSet(object.full) ? globalThis.Boolean(object.full) : false,
     };
   },
 
@@ -4045,6 +4139,9 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     if (message.syncMode !== 0) {
       obj.syncMode = syncModeToJSON(message.syncMode);
     }
+    if (message.full !== false) {
+      obj.full = message.full;
+    }
     return obj;
   },
 
@@ -4055,6 +4152,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     const message = createBaseNodeStorage();
     message.dataDirectory = object.dataDirectory ?? "";
     message.syncMode = object.syncMode ?? 0;
+    message.full = object.full ?? false;
     return message;
   },
 };

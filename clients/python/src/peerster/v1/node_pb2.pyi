@@ -745,6 +745,9 @@ class GetNodeResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NODE_FIELD_NUMBER: builtins.int
+    SCOPE_FIELD_NUMBER: builtins.int
+    scope: builtins.str
+    """The scope of the caller's credentials: `read`, `write` or `admin`. Empty if the node has no access control."""
     @property
     def node(self) -> global___Node:
         """The current state of the node."""
@@ -753,9 +756,10 @@ class GetNodeResponse(google.protobuf.message.Message):
         self,
         *,
         node: global___Node | None = ...,
+        scope: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["node", b"node"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["node", b"node"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["node", b"node", "scope", b"scope"]) -> None: ...
 
 global___GetNodeResponse = GetNodeResponse
 
@@ -782,6 +786,8 @@ class Node(google.protobuf.message.Message):
     STALLS_FIELD_NUMBER: builtins.int
     MEMBERSHIP_FIELD_NUMBER: builtins.int
     ENCRYPTED_FIELD_NUMBER: builtins.int
+    CURRENT_TIME_FIELD_NUMBER: builtins.int
+    NEWEST_OFFSET_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
     incarnation: builtins.str
@@ -810,6 +816,8 @@ class Node(google.protobuf.message.Message):
     """The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course."""
     encrypted: builtins.bool
     """True if the node encrypts and authenticates its gossip traffic with a cluster key."""
+    newest_offset: builtins.int
+    """The offset of the newest message in the log, or 0 if the node has not accepted any message."""
     @property
     def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Setting]:
         """The effective values of all protocol settings."""
@@ -840,6 +848,12 @@ class Node(google.protobuf.message.Message):
     def membership(self) -> global___MembershipSummary:
         """A summary of the node's view of its cluster. Unset if the node runs without membership."""
 
+    @property
+    def current_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+        """The current time on the node's clock, which is virtual in an emulated network. Use it to compute rates from the
+        counters, and ages from the node's other timestamps.
+        """
+
     def __init__(
         self,
         *,
@@ -860,9 +874,11 @@ class Node(google.protobuf.message.Message):
         stalls: collections.abc.Iterable[global___ReplicationStall] | None = ...,
         membership: global___MembershipSummary | None = ...,
         encrypted: builtins.bool = ...,
+        current_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        newest_offset: builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["counters", b"counters", "membership", b"membership", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 
@@ -1008,19 +1024,23 @@ class NodeStorage(google.protobuf.message.Message):
 
     DATA_DIRECTORY_FIELD_NUMBER: builtins.int
     SYNC_MODE_FIELD_NUMBER: builtins.int
+    FULL_FIELD_NUMBER: builtins.int
     data_directory: builtins.str
     """The path of the node's data directory."""
     sync_mode: global___SyncMode.ValueType
     """The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
     met.
     """
+    full: builtins.bool
+    """True while the disk is full. The node accepts no messages until space becomes available."""
     def __init__(
         self,
         *,
         data_directory: builtins.str = ...,
         sync_mode: global___SyncMode.ValueType = ...,
+        full: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "sync_mode", b"sync_mode"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "full", b"full", "sync_mode", b"sync_mode"]) -> None: ...
 
 global___NodeStorage = NodeStorage
 
