@@ -54,8 +54,6 @@ test('truncate shortens only overlong strings and never splits a code point', ()
   ]);
 });
 
-const NOW = Date.UTC(2026, 5, 1, 12);
-
 test.each([
   [500, 'just now'],
   [-3_000, 'just now'],
@@ -64,7 +62,7 @@ test.each([
   [3 * 3_600_000, '3 hours ago'],
   [49 * 3_600_000, '2 days ago'],
 ])('formatAge formats an age of %d ms as "%s"', (age, text) => {
-  expect(formatAge(timestampFromMs(NOW - age), NOW)).toBe(text);
+  expect(formatAge(age)).toBe(text);
 });
 
 test('formatTime rolls over to the next minute if the seconds round up to 60', () => {
@@ -78,7 +76,7 @@ test('formatTime rolls over to the next minute if the seconds round up to 60', (
 
 test("virtual timestamps are formatted as elapsed time on the network's clock", () => {
   const time = timestampFromMs(Date.UTC(2000, 0, 1) + 65_300);
-  expect([formatAge(time), formatTimestamp(time)]).toEqual(['at 1:05.3 min', '1:05.3 min']);
+  expect(formatTimestamp(time)).toBe('1:05.3 min');
 });
 
 test('formatTimestamp includes the date only if it is not today', () => {

@@ -90,6 +90,7 @@ export const VIEWS = [
       await sendFrom('bob', { text: 'I do. Search for them.' });
       await page.locator('.message', { hasText: 'I do. Search for them.' }).waitFor();
       await capture(1_500);
+      await page.getByRole('tab', { name: 'Files' }).click();
       await page.getByLabel('Search for files on other nodes').fill('minutes');
       await page.getByRole('button', { name: 'Search' }).click();
       await page.getByRole('button', { name: 'Download' }).first().click();

@@ -2,12 +2,22 @@
 // underlying state is in files.ts.
 
 import { useSignal } from '@preact/signals';
+import { Download, FolderOpen, Search } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { formatBytes } from '../../core/format.js';
 import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
-import { CommandButton, CommandError, ConfirmButton, CopyButton, Table, TextField } from '../ui/controls.js';
+import { Badge, Card, EmptyState, LoadingState } from '../ui/components.js';
+import {
+  CommandButton,
+  CommandError,
+  ConfirmButton,
+  CopyButton,
+  FilePicker,
+  Table,
+  TextField,
+} from '../ui/controls.js';
 import { useFileDrop, usePoll } from '../ui/hooks.js';
 import {
   describeAvailability,
@@ -43,17 +53,27 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
   const rows = toFileRows(files, downloads.all.value);
   const names = new Set(files.map((file) => file.name));
   return (
-    <>
-      {uploads && <SharePanel uploads={uploads} names={names} />}
-      <FileTable
-        session={session}
-        rows={rows}
-        isLoaded={list.response.value !== undefined}
-        onDeleted={() => list.refresh()}
-      />
-      <SearchPanel session={session} rows={rows} />
-      <DownloadForm session={session} names={names} />
-    </>
+    <div class="node-split">
+      <Card title="Files on this node" icon={FolderOpen}>
+        {uploads && session.canWrite && <SharePanel uploads={uploads} names={names} />}
+        <CommandError of={list} />
+        {list.response.value === undefined ? (
+          list.error.value === '' && <LoadingState />
+        ) : (
+          <FileTable session={session} rows={rows} onDeleted={() => list.refresh()} />
+        )}
+      </Card>
+      <Card title="Find files" icon={Search}>
+        {session.canWrite ? (
+          <>
+            <SearchPanel session={session} rows={rows} />
+            <DownloadForm session={session} names={names} />
+          </>
+        ) : (
+          <p class="quiet">Sharing, searching and downloading require a token or certificate with the write scope.</p>
+        )}
+      </Card>
+    </div>
   );
 }
 
@@ -72,19 +92,14 @@ function SharePanel({ uploads, names }: SharePanelProps) {
   });
   return (
     <div class={isOver.value ? 'drop over' : 'drop'} ref={ref}>
-      <label>
-        Choose files to share, or drop them here
-        <input
-          type="file"
-          multiple
-          onChange={({ currentTarget }) => {
-            uploads.add(currentTarget.files ?? [], names);
-            currentTarget.value = '';
-          }}
-        />
-      </label>
+      <FilePicker
+        label="Choose files to share"
+        hint="Or drop them here. Other nodes can then find and download them."
+        multiple
+        onFiles={(files) => uploads.add(files, names)}
+      />
       <CommandError of={{ error: problem }} />
-      <ul>
+      <ul class="node-items">
         {uploads.all.value.map((upload, index) => (
           <UploadItem key={index} upload={upload} uploads={uploads} />
         ))}
@@ -98,17 +113,21 @@ function UploadItem({ upload, uploads }: { readonly upload: Upload; readonly upl
   const state = upload.state.value;
   return (
     <li>
-      <FileName name={file.name} /> <span class="quiet">{formatBytes(file.size)}</span>{' '}
-      {state.kind === 'running' && <progress aria-label={`Uploading ${file.name}`} value={state.fraction} />}
-      {state.kind === 'waiting' && <span class="quiet">Queued</span>}
-      {state.kind === 'failed' && (
-        <span class="failure" role="alert">
-          Upload failed: {state.reason}
-        </span>
-      )}{' '}
-      <button type="button" onClick={() => uploads.remove(upload)}>
+      <span>
+        <FileName name={file.name} /> <span class="node-note">{formatBytes(file.size)}</span>
+      </span>
+      <button type="button" class="small" onClick={() => uploads.remove(upload)}>
         {state.kind === 'failed' ? 'Dismiss' : 'Cancel'}
       </button>
+      <div class="download">
+        {state.kind === 'running' && <progress aria-label={`Uploading ${file.name}`} value={state.fraction} />}
+        {state.kind === 'waiting' && <p class="quiet">Queued</p>}
+        {state.kind === 'failed' && (
+          <p class="failure" role="alert">
+            Upload failed: {state.reason}
+          </p>
+        )}
+      </div>
     </li>
   );
 }
@@ -119,14 +138,17 @@ const MAX_DISPLAYED_FILES = 500;
 interface FileTableProps {
   readonly session: NodeSession;
   readonly rows: readonly FileRow[];
-  /** Whether the file list has been loaded. */
-  readonly isLoaded: boolean;
   readonly onDeleted: () => void;
 }
 
 /** Table of the node's files, including downloads in progress. */
-function FileTable({ session, rows, isLoaded, onDeleted }: FileTableProps) {
-  if (rows.length === 0) return isLoaded ? <p class="quiet">This node has no files yet.</p> : null;
+function FileTable({ session, rows, onDeleted }: FileTableProps) {
+  if (rows.length === 0)
+    return (
+      <EmptyState icon={FolderOpen} title="No files yet">
+        Shared and downloaded files appear here.
+      </EmptyState>
+    );
   return (
     <Table columns={['File', 'Size', 'Metahash']} hasActions more={rows.length - MAX_DISPLAYED_FILES}>
       {rows.slice(0, MAX_DISPLAYED_FILES).map((row) => (
@@ -154,12 +176,12 @@ function FileTableRow({
       </th>
       <td>{size > 0 ? formatBytes(size) : ''}</td>
       <td>
-        <code>{metahash.slice(0, 8)}…</code> <CopyButton text={metahash} what={`the metahash of ${name}`} />
+        <code>{metahash.slice(0, 8)}…</code> <CopyButton text={metahash} what={`the metahash of ${name}`} isCompact />
       </td>
-      <td>
+      <td class="file-actions">
         <FileActions session={session} row={row} />{' '}
-        {download === undefined && (
-          <ConfirmButton question="Delete this file?" confirmLabel="Delete" onCommand={deleteFile}>
+        {download === undefined && session.canWrite && (
+          <ConfirmButton class="ghost small" question="Delete this file?" confirmLabel="Delete" onCommand={deleteFile}>
             Delete
           </ConfirmButton>
         )}
@@ -169,7 +191,7 @@ function FileTableRow({
 }
 
 function FileActions({
-  session: { api, name: node, downloads },
+  session: { api, name: node, downloads, canWrite },
   row,
 }: {
   readonly session: NodeSession;
@@ -179,20 +201,25 @@ function FileActions({
   if (isComplete(row))
     return (
       api.files && (
-        <a href={api.files.downloadUrl(metahash, name, node)} download={name}>
-          Save
+        <a class="button small" href={api.files.downloadUrl(metahash, name, node)} download={name}>
+          <Download /> Save
         </a>
       )
     );
+  if (!canWrite) return null;
   if (download !== undefined && download.state.value.kind !== 'stopped')
-    return <CommandButton onCommand={() => downloads.cancel(download)}>Cancel</CommandButton>;
+    return (
+      <CommandButton class="small" onCommand={() => downloads.cancel(download)}>
+        Cancel
+      </CommandButton>
+    );
   return (
     <>
-      <button type="button" onClick={() => downloads.start(download ?? { name, metahash, sources: [] })}>
+      <button type="button" class="small" onClick={() => downloads.start(download ?? { name, metahash, sources: [] })}>
         {download === undefined ? 'Resume' : 'Retry'}
       </button>{' '}
       {download !== undefined && (
-        <button type="button" onClick={() => downloads.dismiss(download)}>
+        <button type="button" class="small" onClick={() => downloads.dismiss(download)}>
           Dismiss
         </button>
       )}
@@ -295,14 +322,16 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
       <p role="status">
         {end === undefined ? `Searching: ${found} so far` : `Search ${end}. Found ${found}.`}{' '}
         {end === undefined ? (
-          <CommandButton onCommand={() => search.cancel()}>Stop</CommandButton>
+          <CommandButton class="small" onCommand={() => search.cancel()}>
+            Stop
+          </CommandButton>
         ) : (
-          <button type="button" onClick={() => onMore(search.keywords)}>
+          <button type="button" class="small" onClick={() => onMore(search.keywords)}>
             Search more nodes
           </button>
         )}
       </p>
-      <ul>
+      <ul class="node-items">
         {files.map((file) => (
           <SearchResultItem key={file.metahash} session={session} rows={rows} file={file} />
         ))}
@@ -323,17 +352,18 @@ function SearchResultItem({ session: { downloads }, rows, file }: SearchPanelPro
     <li>
       <FileName name={file.name} />{' '}
       {row !== undefined && isComplete(row) ? (
-        <span class="quiet">Already on this node</span>
+        <Badge tone="good">Already on this node</Badge>
       ) : (
         <button
           type="button"
+          class="small"
           disabled={isDownloading}
           onClick={() => downloads.start({ metahash: file.metahash, name, sources: [] })}
         >
           {isDownloading ? 'Downloading' : 'Download'}
         </button>
       )}
-      <p class="quiet">
+      <p class="node-note">
         {describeAvailability(file)}
         {!isAvailable(file) && ' (some chunks have not been found yet)'}
       </p>

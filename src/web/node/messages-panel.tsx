@@ -2,38 +2,74 @@
 // state is in messages.ts.
 
 import { useSignal } from '@preact/signals';
+import { MessagesSquare, SendHorizontal, Tag, User } from 'lucide-preact';
 import { Component } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
+import { formatCount } from '../../core/format.js';
 import { formatPayload } from '../../core/protocol/content.js';
 import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
-import { GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { type Gap, GapReason, MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
 import { isPageVisible } from '../route.js';
+import { Badge, Callout, EmptyState } from '../ui/components.js';
 import { CommandError, matchesFilter, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
-import { escapeInvisible, formatTimestamp } from '../ui/text.js';
-import type { Conversation } from './messages.js';
-import type { NodeSession } from './node-session.js';
+import { escapeInvisible, formatMessageId, formatTimestamp } from '../ui/text.js';
+import type { Conversation, Inbox } from './messages.js';
+import type { NodeSession, PanelProps } from './node-session.js';
+import { compareNames } from './status.js';
 
 /** Displays a node's conversation list and the selected conversation with its compose form. */
-export function MessagesPanel({
-  session,
-  routes,
-}: {
-  readonly session: NodeSession;
-  readonly routes: readonly Route[];
-}) {
+export function MessagesPanel({ session, status: { routes, info } }: PanelProps) {
   const { inbox } = session;
   const partner = inbox.selectedPartner.value;
   const conversation = inbox.conversationWith(partner);
+  const hasTopics = partner === undefined && info.cluster !== '';
+  const displayed = (hasTopics ? inbox.filtered.value : undefined) ?? conversation;
   return (
-    <section class="messages" aria-labelledby="conversation">
+    <section class="card messages" aria-labelledby="conversation">
       <ConversationList session={session} routes={routes} />
-      <h2 id="conversation">{partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}</h2>
-      <MessageList key={partner} session={session} conversation={conversation} />
-      <MessageForm key={partner ?? ''} session={session} conversation={conversation} />
+      <div class="card-heading">
+        <h2 id="conversation">{partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}</h2>
+        {hasTopics && <TopicFilter inbox={inbox} />}
+        {partner !== undefined && <span class="node-note">Private messages</span>}
+      </div>
+      <MessageList key={JSON.stringify([partner, displayed.topic])} session={session} conversation={displayed} />
+      {session.canWrite ? (
+        <MessageForm key={partner ?? ''} session={session} conversation={conversation} hasTopics={hasTopics} />
+      ) : (
+        <p class="write quiet">Sending messages requires a token or certificate with the write scope.</p>
+      )}
     </section>
+  );
+}
+
+/** Field that filters the messages by an exact topic. It suggests the topics of the loaded messages. */
+function TopicFilter({ inbox }: { readonly inbox: Inbox }) {
+  void inbox.changes.version.value;
+  const selected = inbox.filtered.value?.topic ?? '';
+  const text = useSignal(selected);
+  useEffect(() => void (text.value = selected), [text, selected]);
+  const topics = new Set(inbox.conversationWith(undefined).messages.map(({ topic }) => topic)).add('');
+  return (
+    <>
+      <input
+        type="search"
+        list="topics"
+        aria-label="Filter by topic"
+        placeholder="Filter by topic"
+        value={text.value}
+        onInput={({ currentTarget: { value } }) => {
+          text.value = value;
+          if (topics.has(value)) inbox.selectTopic(value);
+        }}
+        onChange={() => inbox.selectTopic(text.value.trim())}
+      />
+      <datalist id="topics">
+        {[...topics].sort().map((topic) => topic !== '' && <option key={topic}>{topic}</option>)}
+      </datalist>
+    </>
   );
 }
 
@@ -48,9 +84,7 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
   void inbox.changes.version.value;
   const filter = useSignal('');
   const existing = inbox.privateConversations.map(({ partner }) => partner as string);
-  const others = routes
-    .map(({ destination }) => destination)
-    .sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
+  const others = routes.map(({ destination }) => destination).sort(compareNames);
   const partners = [...new Set([...existing, ...others])];
   const found = partners.filter((partner) => matchesFilter(partner, filter.value));
   return (
@@ -62,11 +96,9 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
           <ConversationItem key={partner} session={session} partner={partner} unread={inbox.unreadWith(partner)} />
         ))}
       </ul>
-      {partners.length === 0 && (
-        <p class="quiet">Other nodes appear here after this node receives a message from them.</p>
-      )}
+      {partners.length === 0 && <p class="node-note">Other nodes appear here after their first message.</p>}
       {found.length > MAX_LISTED_PARTNERS && (
-        <p class="quiet">{found.length - MAX_LISTED_PARTNERS} more. Type part of a name to filter.</p>
+        <p class="node-note">{found.length - MAX_LISTED_PARTNERS} more. Type part of a name to filter.</p>
       )}
     </nav>
   );
@@ -88,7 +120,8 @@ function ConversationItem({ session: { inbox }, partner, unread }: ConversationI
         aria-current={inbox.selectedPartner.value === partner}
         onClick={() => (inbox.selectedPartner.value = partner)}
       >
-        {partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}
+        {partner === undefined ? <MessagesSquare /> : <User />}
+        <bdi>{partner ?? 'Everyone'}</bdi>
         {unread > 0 && (
           <b class="unread">
             {unread > 99 ? '99+' : unread}
@@ -155,9 +188,14 @@ function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) 
   );
 }
 
-function Messages({ session: { inbox, names }, conversation: { messages, hasEarlier } }: MessageListProps) {
+function Messages({ session: { inbox, names }, conversation: { messages, hasEarlier, topic } }: MessageListProps) {
   void inbox.changes.version.value;
-  if (messages.length === 0) return hasEarlier ? null : <p class="quiet">No messages yet.</p>;
+  if (messages.length === 0)
+    return hasEarlier ? null : (
+      <EmptyState icon={MessagesSquare} title={topic === '' ? 'No messages yet' : 'No messages on this topic'}>
+        {topic === '' ? 'Messages appear here as they arrive.' : 'The topic must match exactly, including its case.'}
+      </EmptyState>
+    );
   return (
     <ol>
       {messages.map((message) => (
@@ -222,30 +260,28 @@ class MessageRow extends Component<MessageRowProps> {
     isOwn,
     via,
   }: MessageRowProps) {
-    if (gap !== undefined)
-      return (
-        <li class="message">
-          <p class="metadata">
-            Skipped {gap.firstId === gap.lastId ? `#${gap.firstId}` : `#${gap.firstId} to #${gap.lastId}`} from{' '}
-            <bdi class="author">{origin}</bdi>:{' '}
-            {gap.reason === GapReason.DECLINED ? 'this node joined without older history' : 'no longer available'}
-          </p>
-        </li>
-      );
+    if (gap !== undefined) return <GapRow origin={origin} gap={gap} />;
     return (
       <li class={isOwn ? 'message own' : 'message'}>
         <p class="metadata">
           <bdi class="author">{origin}</bdi>{' '}
           {kind === MessageKind.RUMOR && (
-            <span title={`Message ${id} from ${formatOrigin(originOf({ origin, epoch }))}`}>#{id}</span>
+            <code title={`Message ${id} from ${formatOrigin(originOf({ origin, epoch }))}`}>
+              {formatMessageId(origin, id)}
+            </code>
           )}{' '}
-          {topic !== '' && <span title="Topic">on {topic} </span>}
-          {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}{' '}
-          {via !== '' && (
+          {via !== '' && via !== origin && (
             <span>
               via <bdi>{via}</bdi>
             </span>
-          )}
+          )}{' '}
+          {topic !== '' && (
+            <Badge icon={Tag}>
+              <span class="visually-hidden">Topic </span>
+              {topic}
+            </Badge>
+          )}{' '}
+          {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}
         </p>
         <p class="text" dir="auto">
           {data !== undefined && <code>{formatPayload({ text, data })}</code>}
@@ -262,6 +298,19 @@ class MessageRow extends Component<MessageRowProps> {
       </li>
     );
   }
+}
+
+function GapRow({ origin, gap: { firstId, lastId, reason } }: { readonly origin: string; readonly gap: Gap }) {
+  const range = [...new Set([firstId, lastId])].map((id) => formatMessageId(origin, id)).join(' to ');
+  return (
+    <li class="message">
+      <Callout title={`Skipped ${formatCount(lastId - firstId + 1, 'message')} (${range}).`}>
+        {reason === GapReason.DECLINED
+          ? 'This node joined without older history.'
+          : 'The peers have discarded this part of the history.'}
+      </Callout>
+    </li>
+  );
 }
 
 /** A segment of a message, which is either plain text or a link. */
@@ -292,24 +341,23 @@ export function splitLinks(text: string): readonly TextPart[] {
 const COUNTER_THRESHOLD_BYTES = 500;
 
 /** Form for sending a message to everyone or to one node. Enter sends, and Shift+Enter inserts a line break. */
-function MessageForm({
-  session,
-  conversation,
-}: {
-  readonly session: NodeSession;
-  readonly conversation: Conversation;
-}) {
+function MessageForm({ session, conversation, hasTopics }: MessageListProps & { readonly hasTopics: boolean }) {
+  const { inbox } = session;
   const { partner, draft } = conversation;
   const command = useCommand();
-  const request = useRef({ text: '', id: '' });
+  const request = useRef({ text: '', topic: '', id: '' });
   const left = LIMITS.messageBytes - utf8Length(draft.value);
   const send = async (): Promise<void> => {
     const text = draft.value;
     if (text === '' || left < 0) return;
-    if (request.current.text !== text) request.current = { text, id: randomId() };
-    const message = { text, destination: partner ?? '', requestId: request.current.id };
+    const topic = hasTopics ? inbox.draftTopic.value.trim() : '';
+    if (request.current.text !== text || request.current.topic !== topic)
+      request.current = { text, topic, id: randomId() };
+    const message = { text, topic, destination: partner ?? '', requestId: request.current.id };
     if (!(await command.run(() => session.client.sendMessage(message)))) return;
-    request.current = { text: '', id: '' };
+    request.current = { text: '', topic: '', id: '' };
+    // Remove a filter that would hide the sent message.
+    if (hasTopics && inbox.filtered.value?.topic !== topic) inbox.filtered.value = undefined;
     if (draft.value === text) draft.value = '';
   };
   return (
@@ -332,7 +380,17 @@ function MessageForm({
           void send();
         }}
       />
-      <button disabled={command.isRunning.value || draft.value === '' || left < 0}>Send</button>
+      {hasTopics && (
+        <input
+          aria-label="Topic of the message"
+          placeholder="Topic"
+          value={inbox.draftTopic.value}
+          onInput={({ currentTarget }) => (inbox.draftTopic.value = currentTarget.value)}
+        />
+      )}
+      <button disabled={command.isRunning.value || draft.value === '' || left < 0}>
+        <SendHorizontal /> Send
+      </button>
       {left < COUNTER_THRESHOLD_BYTES && <ByteCounter left={left} />}
       <CommandError of={command} />
     </form>

@@ -29,6 +29,10 @@ export class Inbox {
   readonly changes = new ChangeSignal();
   /** The partner of the selected conversation, or undefined for the public conversation. */
   readonly selectedPartner = signal<string | undefined>(undefined);
+  /** The public messages on the selected topic, or undefined if the user has not selected a topic. */
+  readonly filtered = signal<Conversation | undefined>(undefined);
+  /** The topic in the compose form. */
+  readonly draftTopic = signal('');
   /** Name of the node, or an empty string until the node has responded. */
   ownName = '';
   private readonly byPartner = new Map<string | undefined, Conversation>();
@@ -55,6 +59,13 @@ export class Inbox {
     return (this.readMarkers && this.byPartner.get(partner)?.unread) ?? 0;
   }
 
+  /** Filters the public conversation by a topic, which also becomes the topic to send on. An empty topic selects all. */
+  selectTopic(topic: string): void {
+    if (topic === (this.filtered.value?.topic ?? '')) return;
+    this.filtered.value = topic === '' ? undefined : new Conversation(undefined, this, topic);
+    this.draftTopic.value = topic;
+  }
+
   /** Returns the conversation with a partner, creating it if necessary. Pass undefined for the public conversation. */
   conversationWith(partner: string | undefined): Conversation {
     const known = this.byPartner.get(partner);
@@ -74,6 +85,7 @@ export class Inbox {
     const { name = '', incarnation = '' } = (await client.getNode({}, { signal })).node ?? {};
     this.ownName = name;
     for (const conversation of this.byPartner.values()) conversation.clear();
+    this.filtered.value?.clear();
     const publicConversation = this.conversationWith(undefined);
     const next = await publicConversation.readEarlier(client, signal);
     await this.readPrivate(client, signal);
@@ -84,7 +96,12 @@ export class Inbox {
 
   /** Adds newly accepted messages to their conversations. */
   onNew(messages: readonly NodeMessage[]): void {
-    for (const message of messages) this.conversationWith(this.partnerOf(message)).onNew(message);
+    const filtered = this.filtered.value;
+    for (const message of messages) {
+      this.conversationWith(this.partnerOf(message)).onNew(message);
+      // A gap matches every topic, because the topics of the skipped messages are unknown.
+      if (message.topic === filtered?.topic || message.kind === MessageKind.GAP) filtered?.onNew(message);
+    }
     this.changes.notify();
   }
 
@@ -155,10 +172,14 @@ export class Conversation {
   private list: NodeMessage[] = [];
   private nextPage = '';
 
-  /** @param partner Name of the other node, or undefined for the public conversation. */
+  /**
+   * @param partner Name of the other node, or undefined for the public conversation.
+   * @param topic Restricts a public conversation to one topic. Empty for all messages.
+   */
   constructor(
     readonly partner: string | undefined,
     private readonly owner: { readonly ownName: string },
+    readonly topic = '',
   ) {}
 
   /** The cached messages, oldest first and without gaps. */
@@ -216,7 +237,7 @@ export class Conversation {
   async readEarlier(client: Pick<Client<typeof NodeService>, 'listMessages'>, signal: AbortSignal): Promise<string> {
     const { list } = this;
     const first = list[0]?.offset;
-    const filter = { conversation: this.partner ?? '' };
+    const filter = { conversation: this.partner ?? '', topic: this.topic };
     let end = '';
     do {
       const page = { newestFirst: true, pageSize: PAGE_SIZE, pageToken: this.nextPage, filter };

@@ -1,13 +1,20 @@
-// The state behind an open node view, and the lookup that replaces virtual addresses with node names.
+// The state behind an open node view, and the lookup that replaces addresses with node names.
 
 import type { Client } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
-import type { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
+import type { NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
 import type { Api, NodeRef } from '../api/api.js';
 import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, Uploads } from './files.js';
 import { type Conversation, Inbox, MessageWatcher } from './messages.js';
+import { type NodeStatus, readStatus } from './status.js';
+
+/** The properties of a panel in the node view. */
+export interface PanelProps {
+  readonly session: NodeSession;
+  readonly status: NodeStatus;
+}
 
 /** An open node in the web UI, consisting of its inbox, its file transfers and the connection to the node. */
 export class NodeSession {
@@ -20,6 +27,8 @@ export class NodeSession {
   readonly names: PeerNames;
   /** Whether the initial messages have loaded. */
   readonly isLoaded = signal(false);
+  /** The latest snapshot of the node, or undefined until `refresh` has succeeded. */
+  readonly status = signal<NodeStatus | undefined>(undefined);
   private readonly stop = new AbortController();
 
   constructor(
@@ -35,6 +44,19 @@ export class NodeSession {
     this.names = new PeerNames(api, name);
     this.watcher.state.subscribe(({ kind }) => void (this.isLoaded.value ||= kind === 'live'));
     void this.watcher.run();
+  }
+
+  /** Whether the user's credentials allow changes to the node. */
+  get canWrite(): boolean {
+    return this.status.value?.scope !== 'read';
+  }
+
+  /** Takes a new snapshot of the node. */
+  async refresh(signal = this.stop.signal): Promise<void> {
+    const status = await readStatus(this.client, this.status.peek(), signal);
+    this.names.learn(status.peers);
+    this.names.resolve([...status.peers.map(({ address }) => address), ...status.routes.map(({ nextHop }) => nextHop)]);
+    this.status.value = status;
   }
 
   /** Loads the next page of older messages into a conversation. */
@@ -61,8 +83,11 @@ export class NodeSession {
   }
 }
 
-/** Matches the addresses of emulated nodes, which are meaningless to users. */
-const VIRTUAL_ADDRESS_PATTERN = /^virtual:/;
+/** Reports whether an address belongs to an emulated node. Such addresses are meaningless to users. */
+export function isVirtualAddress(address: string): boolean {
+  return address.startsWith('virtual:');
+}
+
 /**
  * Minimum interval between name lookups, in milliseconds. A lookup fails while a neighbor is down, so lookups are
  * retried.
@@ -71,7 +96,7 @@ const LOOKUP_INTERVAL_MS = 5_000;
 /** Maximum number of neighbors to query in one lookup. */
 const MAX_LOOKUP_NODES = 50;
 
-/** Resolves the virtual addresses of a node's neighbors to node names in an emulated network. */
+/** Resolves the addresses of a node's neighbors to their names. */
 export class PeerNames {
   private readonly names = signal<ReadonlyMap<string, string>>(new Map());
   private lastLookupAt = Number.NEGATIVE_INFINITY;
@@ -86,12 +111,20 @@ export class PeerNames {
     return this.names.value.get(address) ?? address;
   }
 
+  /** Records the names that peers have announced. */
+  learn(peers: readonly Peer[]): void {
+    const changed = peers.filter(({ address, name }) => name !== '' && name !== this.nameOf(address));
+    if (changed.length > 0)
+      this.names.value = new Map([
+        ...this.names.value,
+        ...changed.map(({ address, name }) => [address, name] as const),
+      ]);
+  }
+
   /** Starts a background lookup of neighbor names if any of the given virtual addresses is unresolved. */
   resolve(addresses: readonly string[]): void {
     const { name } = this;
-    const isComplete = addresses.every(
-      (address) => !VIRTUAL_ADDRESS_PATTERN.test(address) || this.names.value.has(address),
-    );
+    const isComplete = addresses.every((address) => !isVirtualAddress(address) || this.names.value.has(address));
     if (name === undefined || isComplete || performance.now() < this.lastLookupAt + LOOKUP_INTERVAL_MS) return;
     this.lastLookupAt = performance.now();
     // If the lookup fails, the UI keeps displaying addresses and a later call retries.

@@ -1,76 +1,129 @@
-// The top-level view of a single node, which is either a standalone node or a node in a network.
+// The dashboard of a single node, which is either a standalone node or a node in a network.
 
+import { type Signal, useSignal } from '@preact/signals';
+import { Cable, FolderOpen, LayoutDashboard, Terminal, Users } from 'lucide-preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { readAll } from '../../../clients/typescript/src/values.js';
-import type { Node, Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { formatNumber } from '../../core/format.js';
 import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api, NodeRef } from '../api/api.js';
 import { RecentCalls } from '../calls/calls.js';
-import { CommandButton, ConfirmButton, ConnectionBanner, CopyButton, Details } from '../ui/controls.js';
+import { Badge, Callout, ErrorState, FlagText, type Tab, Tabs } from '../ui/components.js';
+import { CommandButton, ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { usePoll, useTitle } from '../ui/hooks.js';
-import { formatAge } from '../ui/text.js';
+import { asSentence } from '../ui/text.js';
 import { FilesPanel } from './files-panel.js';
+import { MembersPanel, MembersSummary } from './members-panel.js';
 import { MessagesPanel } from './messages-panel.js';
-import { NodeSession } from './node-session.js';
+import { NodeHeader } from './node-header.js';
+import { NodeSession, type PanelProps } from './node-session.js';
 import { OutputPanel } from './output-panel.js';
-import { PeersPanel } from './peers-panel.js';
+import { PeersPanel, PeersSummary } from './peers-panel.js';
+import { findWarnings, type Warning } from './status.js';
+import { TrafficCard, VersionVectorCard } from './traffic-panel.js';
 
-/** Polling interval for the node's info and routes, in milliseconds. */
+/** Polling interval for the node's status, in milliseconds. */
 const POLL_INTERVAL_MS = 2_000;
 
-/** Displays a node's conversations, files, peers and output. `name` is undefined for a standalone node. */
+type TabId = 'overview' | 'members' | 'peers' | 'files' | 'output';
+
+/** Displays a node's health, messages, members, peers, files and output. `name` is undefined for a standalone node. */
 export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeRef | undefined }) {
   const session = useMemo(() => new NodeSession(api, name), [api, name?.network, name?.node]);
   useEffect(() => () => session.close(), [session]);
-  const { client, watcher } = session;
-  const info = usePoll((signal) => client.getNode({}, { signal }), POLL_INTERVAL_MS, client).response.value?.node;
-  const routes = usePoll((signal) => readRoutes(session, signal), POLL_INTERVAL_MS, client).response.value;
-  useUnreadTitle(session, info?.name);
+  const { watcher, names } = session;
+  const error = usePoll((signal) => session.refresh(signal), POLL_INTERVAL_MS, session).error.value;
+  const status = session.status.value;
+  const tab = useSignal<TabId>('overview');
+  useUnreadTitle(session, status?.info.name);
+  const hasNetworks = name !== undefined;
+  const { kind } = watcher.state.value;
+  const restart = hasNetworks && kind === 'lost' && <RestartButtons api={api} name={name} />;
+  if (status === undefined && error !== '' && kind === 'live')
+    return <ErrorState title="Cannot load the node">{asSentence(error)}</ErrorState>;
+  if (status === undefined || !session.isLoaded.value)
+    return (
+      <div class="node-placeholder">
+        <ConnectionPlaceholder of={watcher} what={name?.node ?? 'the node'} hasNetworks={hasNetworks} />
+        {restart}
+      </div>
+    );
+  // The status of a node that does not respond is out of date, so its warnings may no longer apply.
+  const warnings = kind === 'live' ? findWarnings(status, (address) => names.nameOf(address)) : [];
+  if (kind === 'live' && error !== '')
+    warnings.push({ tone: 'warn', title: 'This page is out of date.', advice: asSentence(error) });
   return (
     <div class="node">
-      <div class="node-top">
-        <ConnectionBanner of={watcher} hasNetworks={name !== undefined} />
-        {name !== undefined && watcher.state.value.kind === 'lost' && <RestartButtons api={api} name={name} />}
-        <NodeHeader session={session} info={info} />
-      </div>
-      {session.isLoaded.value && routes !== undefined && <NodePanels session={session} routes={routes} />}
+      <NodeHeader session={session} status={status} warnings={warnings} />
+      <Tabs label="Node" tabs={listTabs({ session, status })} selected={tab}>
+        <div class="node-warnings">
+          <ConnectionBanner of={watcher} hasNetworks={hasNetworks} />
+          {restart}
+          {warnings.map((warning, index) => (
+            <WarningCallout key={index} warning={warning} tab={tab} />
+          ))}
+        </div>
+        {tab.value === 'overview' && <Overview session={session} status={status} tab={tab} />}
+        {tab.value === 'members' && <MembersPanel status={status} />}
+        {tab.value === 'peers' && (
+          <PeersPanel session={session} status={status} onChat={() => (tab.value = 'overview')} />
+        )}
+        {tab.value === 'files' && <FilesPanel session={session} />}
+        {tab.value === 'output' && hasNetworks && <OutputPanel session={session} name={name} />}
+      </Tabs>
     </div>
   );
 }
 
-function NodePanels({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
-  const { name } = session;
-  return (
+function listTabs({ session, status: { info, members, peers } }: PanelProps): Tab<TabId>[] {
+  const withCount = (label: string, { length }: readonly unknown[]) => (
     <>
-      <MessagesPanel session={session} routes={routes} />
-      <div class="parts">
-        <Details title={<h2>Files</h2>} isOpen={isWide()}>
-          <FilesPanel session={session} />
-        </Details>
-        <Details title={<h2>Peers and routes</h2>} isOpen={isWide()}>
-          <PeersPanel session={session} routes={routes} />
-        </Details>
-        {name !== undefined && (
-          <Details title={<h2>Output</h2>}>
-            <OutputPanel session={session} name={name} />
-          </Details>
-        )}
-        <RecentCalls />
-      </div>
+      {label} <Badge>{formatNumber(length)}</Badge>
     </>
+  );
+  const tabs: (Tab<TabId> | undefined)[] = [
+    { id: 'overview', label: 'Overview', icon: LayoutDashboard },
+    info.membership && { id: 'members', label: withCount('Members', members), icon: Users },
+    { id: 'peers', label: withCount('Peers', peers), icon: Cable },
+    { id: 'files', label: 'Files', icon: FolderOpen },
+    session.name && { id: 'output', label: 'Output', icon: Terminal },
+  ];
+  return tabs.filter((tab) => tab !== undefined);
+}
+
+function Overview({ session, status, tab }: PanelProps & { readonly tab: Signal<TabId> }) {
+  const hasMembers = status.info.membership !== undefined;
+  const vector = status.info.strategy !== 'simple' && <VersionVectorCard status={status} />;
+  return (
+    <div class="node-overview">
+      <MessagesPanel session={session} status={status} />
+      <div class="node-column">
+        {hasMembers && <MembersSummary status={status} onOpen={() => (tab.value = 'members')} />}
+        <PeersSummary session={session} status={status} onOpen={() => (tab.value = 'peers')} />
+        {!hasMembers && vector}
+      </div>
+      <div class="node-column">
+        <TrafficCard status={status} />
+        {hasMembers && vector}
+        <div class="card node-calls">
+          <RecentCalls />
+        </div>
+      </div>
+    </div>
   );
 }
 
-/** Fetches the routing table and starts resolving the names of the next hops. */
-async function readRoutes({ client, names }: NodeSession, signal: AbortSignal): Promise<readonly Route[]> {
-  const routes = await readAll((page) => client.listRoutes(page, { signal }), 'routes');
-  names.resolve(routes.map(({ nextHop }) => nextHop));
-  return routes;
-}
-
-/** Reports whether the window is wide enough to display the panels beside the messages. */
-function isWide(): boolean {
-  return matchMedia('(min-width: 60rem)').matches;
+function WarningCallout({ warning, tab }: { readonly warning: Warning; readonly tab: Signal<TabId> }) {
+  const target = warning.tab;
+  return (
+    <Callout tone={warning.tone} title={warning.title}>
+      <FlagText text={warning.advice} />{' '}
+      {target !== undefined && target !== tab.value && (
+        <button type="button" class="plain" onClick={() => (tab.value = target)}>
+          Show {target}
+        </button>
+      )}
+    </Callout>
+  );
 }
 
 /** Sets the document title to the node's name and its number of unread messages. */
@@ -79,84 +132,6 @@ function useUnreadTitle({ inbox, name }: NodeSession, ownName = ''): void {
   const { unread } = inbox;
   const count = unread > 99 ? '99+' : unread;
   useTitle(unread > 0 ? `(${count})` : '', name?.node ?? ownName);
-}
-
-/** Displays the node's name and properties, plus actions for a standalone node. `info` is undefined while loading. */
-function NodeHeader({ session, info }: { readonly session: NodeSession; readonly info: Node | undefined }) {
-  const { name } = session;
-  return (
-    <div class="node-header">
-      <h1>
-        <bdi>{name?.node ?? info?.name ?? 'Node'}</bdi>
-      </h1>
-      {info && <NodeProperties info={info} />}
-      {name === undefined && info && <StartCommand info={info} />}
-      {name === undefined && (
-        <ConfirmButton
-          question="Shut down this node? This page will stop working."
-          confirmLabel="Shut down"
-          onCommand={() => session.shutDown()}
-        >
-          Shut down
-        </ConfirmButton>
-      )}
-    </div>
-  );
-}
-
-function NodeProperties({ info }: { readonly info: Node }) {
-  const { cluster, gossipAddress, uiAddress, startTime, strategy, version } = info;
-  return (
-    <dl class="properties">
-      {!gossipAddress.startsWith('virtual:') && <Address label="Gossip address" address={gossipAddress} />}
-      {uiAddress !== '' && <Address label="API" address={uiAddress} />}
-      {cluster !== '' && (
-        <div>
-          <dt>Cluster</dt>
-          <dd>{cluster}</dd>
-        </div>
-      )}
-      {startTime && (
-        <div>
-          <dt>Started</dt>
-          <dd>{formatAge(startTime)}</dd>
-        </div>
-      )}
-      <div>
-        <dt>Version</dt>
-        <dd>
-          {version}
-          {strategy === 'simple' && ', simple mode'}
-        </dd>
-      </div>
-    </dl>
-  );
-}
-
-function Address({ label, address }: { readonly label: string; readonly address: string }) {
-  return (
-    <div>
-      <dt>{label}</dt>
-      <dd>
-        <code>{address}</code> <CopyButton text={address} what={`the address ${address}`} />
-      </dd>
-    </div>
-  );
-}
-
-/** Displays a shell command that starts another node in the same mode, with this node as its peer. */
-function StartCommand({ info: { cluster, gossipAddress, strategy } }: { readonly info: Node }) {
-  const mode = (cluster === '' ? '' : ` -cluster=${cluster}`) + (strategy === 'simple' ? ' -simple' : '');
-  const command = `peerster node -UIPort=0 -GUIPort=0 -gossipAddr=127.0.0.1:0 -peers=${gossipAddress}${mode}`;
-  return (
-    <details class="start-command">
-      <summary>Start a neighbor</summary>
-      <p>
-        Run this command in a terminal on the same machine: <code>{command}</code>{' '}
-        <CopyButton text={command} what="the command" />
-      </p>
-    </details>
-  );
 }
 
 /** Polling interval for the state of an unresponsive node, in milliseconds. */
@@ -173,13 +148,13 @@ function RestartButtons({ api: { networks }, name: { network, node } }: { readon
   const request = { network, nodes: { names: [node] } };
   if (state === NodeState.PAUSED)
     return (
-      <p>
+      <p class="buttons">
         <CommandButton onCommand={() => networks.resumeNodes(request)}>Resume {node}</CommandButton>
       </p>
     );
   if (state !== NodeState.DOWN) return null;
   return (
-    <p>
+    <p class="buttons">
       <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.KEPT })}>
         Restart with saved state
       </CommandButton>{' '}

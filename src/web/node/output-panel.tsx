@@ -1,5 +1,7 @@
 import { useSignal } from '@preact/signals';
+import { Terminal } from 'lucide-preact';
 import type { NodeRef } from '../api/api.js';
+import { Card, EmptyState, LoadingState } from '../ui/components.js';
 import { CommandError, matchesFilter, SearchField } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import type { NodeSession } from './node-session.js';
@@ -25,14 +27,25 @@ export function OutputPanel({
   const query = useSignal('');
   const found = response.value?.lines.filter((line) => matchesFilter(line, query.value)).toReversed();
   return (
-    <>
-      <SearchField label="Filter output lines" text={query} />
+    <Card
+      title="Output, newest first"
+      icon={Terminal}
+      actions={<SearchField label="Filter output lines" text={query} />}
+    >
       <CommandError of={{ error }} />
-      <ol class="lines" aria-label="Output lines, newest first">
-        {found?.map((line, index) => (
-          <li key={index}>{line}</li>
-        ))}
-      </ol>
-    </>
+      {found === undefined && error.value === '' && <LoadingState />}
+      {found?.length === 0 && (
+        <EmptyState icon={Terminal} title={query.value === '' ? 'No output yet' : 'No line matches'} />
+      )}
+      {found !== undefined && found.length > 0 && (
+        // The list must be focusable so that keyboard users can scroll it.
+        // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex
+        <ol class="lines" tabIndex={0} aria-label="Output lines">
+          {found.map((line, index) => (
+            <li key={index}>{line}</li>
+          ))}
+        </ol>
+      )}
+    </Card>
   );
 }

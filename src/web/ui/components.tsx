@@ -171,6 +171,24 @@ export function Callout({ tone = 'info', title, role, children }: CalloutProps) 
   );
 }
 
+/** Displays text and formats its command-line flags as code, which keeps each flag on one line. */
+export function FlagText({ text }: { readonly text: string }) {
+  const parts = text.split(/(?<=^| )(--?[a-z]\S*\w)/i);
+  return (
+    <>
+      {parts.map((part, index) =>
+        index % 2 === 0 ? (
+          part
+        ) : (
+          <code key={index} class="flag">
+            {part}
+          </code>
+        ),
+      )}
+    </>
+  );
+}
+
 /** Placeholder for a view or card whose data has not arrived yet. */
 export function LoadingState({ children = 'Loading…' }: { readonly children?: ComponentChildren }) {
   return (

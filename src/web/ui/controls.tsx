@@ -205,10 +205,16 @@ function ignoreDoubleClick(onPress: () => void): (event: MouseEvent) => void {
 /** Time for which the button displays "Copied", in milliseconds. */
 const COPIED_FEEDBACK_MS = 1_500;
 
-/**
- * Button that copies `text` to the clipboard. `what` describes the text for screen readers, for example "the address".
- */
-export function CopyButton({ text, what }: { readonly text: string; readonly what: string }) {
+interface CopyButtonProps {
+  readonly text: string;
+  /** Describes the text for screen readers, for example "the address". */
+  readonly what: string;
+  /** Whether to display only the icon. */
+  readonly isCompact?: boolean;
+}
+
+/** Button that copies `text` to the clipboard. */
+export function CopyButton({ text, what, isCompact = false }: CopyButtonProps) {
   const isCopied = useSignal(false);
   useEffect(() => {
     if (!isCopied.value) return undefined;
@@ -224,7 +230,9 @@ export function CopyButton({ text, what }: { readonly text: string; readonly wha
       onClick={() => void copy(text).then(() => (isCopied.value = true))}
     >
       {isCopied.value ? <Check /> : <Copy />}
-      <span role="status">{isCopied.value ? 'Copied' : 'Copy'}</span>
+      <span role="status" class={isCompact ? 'visually-hidden' : undefined}>
+        {isCopied.value ? 'Copied' : 'Copy'}
+      </span>
     </button>
   );
 }
@@ -286,15 +294,16 @@ interface SearchFieldProps {
   /** Accessible label that describes what the field filters. */
   readonly label: string;
   readonly text: Signal<string>;
+  readonly placeholder?: string;
 }
 
 /** Search input for filtering a list. */
-export function SearchField({ label, text }: SearchFieldProps) {
+export function SearchField({ label, text, placeholder = 'Filter' }: SearchFieldProps) {
   return (
     <input
       type="search"
       aria-label={label}
-      placeholder="Filter"
+      placeholder={placeholder}
       value={text.value}
       onInput={({ currentTarget }) => (text.value = currentTarget.value)}
     />

@@ -2,6 +2,7 @@
 
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
+import { formatCount } from '../../core/format.js';
 import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 import { toNetworkTime, VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
 
@@ -31,18 +32,20 @@ export function formatTimestamp(time: Timestamp, now = new Date()): string {
   return date.toDateString() === now.toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
 }
 
-/**
- * Formats a timestamp as an age, such as `3 minutes ago`. Virtual timestamps are formatted as network time, such as
- * `at 3.25 s`.
- */
-export function formatAge(time: Timestamp, now = Date.now()): string {
-  const date = timestampDate(time);
-  if (isVirtual(date)) return `at ${formatVirtual(date)}`;
-  const age = now - date.getTime();
-  const unit = TIME_UNITS.find(({ ms }) => age >= ms);
-  if (unit === undefined) return 'just now';
-  const count = Math.floor(age / unit.ms);
-  return `${count} ${unit.name}${count === 1 ? '' : 's'} ago`;
+/** Formats a duration given in milliseconds in its largest whole unit, for example as `3 minutes`. */
+export function formatDuration(ms: number): string {
+  const unit = TIME_UNITS.find((each) => ms >= each.ms) ?? TIME_UNITS[3];
+  return formatCount(Math.floor(ms / unit.ms), unit.name);
+}
+
+/** Formats an age given in milliseconds, for example as `3 minutes ago`. */
+export function formatAge(ms: number): string {
+  return ms < 1_000 ? 'just now' : `${formatDuration(ms)} ago`;
+}
+
+/** Formats the ID of a message as the command line does, for example as `n1:3`. */
+export function formatMessageId(origin: string, id: number): string {
+  return `${origin}:${id}`;
 }
 
 function isVirtual(date: Date): boolean {

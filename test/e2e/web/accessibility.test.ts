@@ -79,6 +79,26 @@ test('the start page, lesson list, not-found page, network list, network view an
   expect(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)).toBe(true);
 });
 
+test('every tab of the node view passes the axe accessibility checks while a member is down', async ({
+  page,
+  server,
+}) => {
+  await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net', topology: { nodes: 3 }, join: ['n1'] });
+  const n1 = { 'peerster-network': 'net', 'peerster-node': 'n1' };
+  await callApi(server.url, 'NodeService/SendMessage', { data: 'AP8=', topic: 'bytes' }, n1);
+  await callApi(server.url, 'NetworkService/AwaitConverged', { network: 'net' });
+  await callApi(server.url, 'NetworkService/CrashNodes', { network: 'net', nodes: { names: ['n3'] } });
+  await callApi(server.url, 'NetworkService/Advance', { network: 'net', duration: '30s' });
+  await page.goto(`${server.url}#/net/n1`);
+  await page.evaluate(AXE);
+  await page.getByRole('button', { name: 'Show members' }).waitFor();
+  for (const name of ['Overview', 'Members', 'Peers', 'Files', 'Output']) {
+    await page.getByRole('tab', { name }).click();
+    await page.getByText('Loading…').waitFor({ state: 'detached' });
+    expect([name, await violationsOf(page), await findOverflowingElements(page)]).toEqual([name, [], []]);
+  }
+});
+
 test('run reports, comparison pages and sweep pages pass the axe accessibility checks', async ({
   page,
   onTestFinished,
@@ -133,7 +153,7 @@ function findUnescapedBidiText(page: Page): Promise<readonly string[]> {
 /** Returns the layout containers whose content overflows horizontally. */
 function findOverflowingElements(page: Page): Promise<readonly string[]> {
   return page.evaluate(() =>
-    [...document.querySelectorAll('html, header, main, main section, .panels, .parts, .node-top')]
+    [...document.querySelectorAll('html, header, main, main section, .panels, .node-header')]
       .filter(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth + 1)
       .map(({ outerHTML }) => outerHTML.slice(0, 80)),
   );
@@ -176,6 +196,7 @@ inThoroughMode(() =>
     const node = new URLSearchParams({ network: NETWORK, node: 'שלום' });
     expect((await fetch(`${server.url}files/%20%20?${node}`, { method: 'PUT', body: 'words' })).status).toBe(200);
     await page.goto(`${server.url}#/${encodeURIComponent(NETWORK)}/${encodeURIComponent('שלום')}`);
+    await page.getByRole('tab', { name: 'Files' }).click();
     await page.getByRole('rowheader', { name: '(blank)' }).waitFor();
   }),
 );

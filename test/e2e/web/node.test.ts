@@ -63,6 +63,38 @@ test('the node view sends a message when the user presses Enter, escapes HTML an
   expect(await page.getByText('new messages').count()).toBe(0);
 });
 
+test('the node view of a cluster member explains a failed member and filters by topic without advancing virtual time', async ({
+  server: { url },
+  page,
+}) => {
+  const network = 'pair';
+  await callApi(url, 'NetworkService/CreateNetwork', { name: network, topology: { nodes: 4 }, join: ['n1'] });
+  await callApi(url, 'NetworkService/AwaitConverged', { network });
+  await callApi(url, 'NetworkService/CrashNodes', { network, nodes: { names: ['n3'] } });
+  await callApi(url, 'NetworkService/Advance', { network, duration: '90s' });
+  await callApi(url, 'NodeService/SendMessage', { data: 'AP8=', topic: 'bytes' }, N1);
+  await callApi(url, 'NodeService/SendMessage', { text: 'first', topic: 'news' }, N1);
+  const before = await callApi(url, 'NodeService/GetNode', {}, N1);
+  await openNode(page, url, 'n1');
+  await page.getByText('n3 failed 1 minute ago.').waitFor();
+  await page.getByRole('button', { name: 'Show members' }).click();
+  expect(await page.getByRole('row').nth(1).innerText()).toMatch(/n3\s+Failed\s+Crashed or was cut off 1 minute ago/);
+  await page.getByLabel('Filter members').fill('alive');
+  await expect.poll(() => page.getByRole('rowheader').count()).toBe(3);
+  expect(await callApi(url, 'NodeService/GetNode', {}, N1)).toEqual(before);
+
+  await page.getByRole('tab', { name: 'Overview' }).click();
+  const texts = (): Promise<string[]> => page.locator('.message .text').allInnerTexts();
+  await page.locator('.message', { hasText: 'n1:2' }).waitFor();
+  expect(await texts()).toEqual(['[binary, 2 bytes: 00ff]', 'first']);
+  await page.getByLabel('Filter by topic').fill('news');
+  await expect.poll(texts).toEqual(['first']);
+  await callApi(url, 'NodeService/SendMessage', { text: 'unrelated' }, N1);
+  await page.getByLabel('Message to everyone').fill('second');
+  await page.keyboard.press('Enter');
+  await expect.poll(texts).toEqual(['first', 'second']);
+});
+
 // playground.test.ts also covers file uploads and downloads.
 inThoroughMode(() =>
   test('a user can share a file on one node, then search for, download and save it on another node', async ({
@@ -76,12 +108,14 @@ inThoroughMode(() =>
     const [poem, empty] = [join(directory, 'a poem.txt'), join(directory, 'empty.txt')];
     writeFileSync(poem, 'Hope is the thing with feathers\n'.repeat(2_000));
     writeFileSync(empty, '');
+    await page.getByRole('tab', { name: 'Files' }).click();
     await page.getByLabel('Choose files to share').setInputFiles([empty, poem]);
     await page.getByText('Upload failed: empty.txt is empty').waitFor();
     const save = page.getByRole('link', { name: 'Save' });
     await save.waitFor();
 
     await openNode(page, server.url, 'n2');
+    await page.getByRole('tab', { name: 'Files' }).click();
     await page.getByLabel('Search for files on other nodes').fill('poem');
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Download', exact: true }).first().click();

@@ -1,6 +1,11 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'vitest';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 import { test } from './browser.js';
+
+const directory = makeTestDirectory();
 
 test('the web UI of a standalone node never calls NetworkService, regardless of the URL fragment', async ({
   pages,
@@ -23,4 +28,21 @@ test('the web UI of a standalone node never calls NetworkService, regardless of 
     await name.waitFor();
   }
   expect(asked.filter((address) => address.includes('NetworkService'))).toEqual([]);
+});
+
+test('the web UI offers no controls that a read-only token cannot use', async ({ pages, page, onTestFinished }) => {
+  const programs = new TestProcesses();
+  onTestFinished(async () => {
+    pages.stopCollectingErrors();
+    await programs.killAll();
+  });
+  const [file, token] = [join(directory.path, 'tokens'), 'r'.repeat(32)];
+  writeFileSync(file, `read ${token}\n`, { mode: 0o600 });
+  const { info } = await programs.localNode('-GUIPort=0', `-token-file=${file}`);
+  await page.goto(`${info.webUrl}/?token=${token}`);
+  await page.getByText('Read-only access').waitFor();
+  for (const name of ['Overview', 'Peers', 'Files']) {
+    await page.getByRole('tab', { name }).click();
+    expect([name, await page.locator('form, [type=file], :text("Shut down")').count()]).toEqual([name, 0]);
+  }
 });

@@ -1,0 +1,164 @@
+// The members of a node's cluster: a summary for the overview, and the Members tab with a table and a graph.
+
+import { type Signal, useSignal } from '@preact/signals';
+import { LogOut, SearchX, Users, Waypoints } from 'lucide-preact';
+import { formatCount, formatNumber } from '../../core/format.js';
+import { type Member, MemberChangeReason, MemberState } from '../../gen/web/peerster/v1/node_pb.js';
+import { Badge, Card, EmptyState, Stat } from '../ui/components.js';
+import { MoreButton, matchesFilter, SearchField, Table } from '../ui/controls.js';
+import { formatAge } from '../ui/text.js';
+import { MemberGraph } from './member-graph.js';
+import { ageOf, type NodeStatus } from './status.js';
+
+const STATES = [
+  { state: MemberState.ALIVE, label: 'Alive', badge: { tone: 'good' } },
+  { state: MemberState.FAILED, label: 'Failed', badge: { tone: 'bad' } },
+  { state: MemberState.LEFT, label: 'Left', badge: { icon: LogOut } },
+] as const;
+
+const REASONS: Readonly<Partial<Record<MemberChangeReason, string>>> = {
+  [MemberChangeReason.JOINED]: 'Joined',
+  [MemberChangeReason.RECOVERED]: 'Became reachable again',
+  [MemberChangeReason.RESTARTED]: 'Restarted',
+  [MemberChangeReason.UNREACHABLE]: 'Crashed or was cut off',
+  [MemberChangeReason.LEFT]: 'Shut down gracefully',
+  [MemberChangeReason.NAME_CONFLICT]: 'Left because its name was in use',
+};
+
+/** Maximum number of members in the summary. */
+const MAX_SUMMARY_MEMBERS = 5;
+
+/** Card with the number of members in each state and the first few members, starting with those that are down. */
+export function MembersSummary({ status, onOpen }: { readonly status: NodeStatus; readonly onOpen: () => void }) {
+  const { members } = status;
+  const open = (
+    <button type="button" class="plain" aria-label="View all members" onClick={onOpen}>
+      View all
+    </button>
+  );
+  return (
+    <Card title="Members" icon={Users} actions={open}>
+      <dl class="stats member-counts">
+        {STATES.map(({ state, label }) => (
+          <Stat key={state} label={label}>
+            {formatNumber(members.filter((member) => member.state === state).length)}
+          </Stat>
+        ))}
+      </dl>
+      <ul class="node-items">
+        {members.slice(0, MAX_SUMMARY_MEMBERS).map((member) => (
+          <li key={member.name}>
+            <span>
+              <bdi>{member.name}</bdi> {member.local && <span class="node-note">this node</span>}
+            </span>
+            <StateBadge member={member} />
+            {member.state !== MemberState.ALIVE && <span class="node-note">{describeChange(member, status)}</span>}
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+/** Number of rows that the table displays initially, and adds with each click on "Show more". */
+const PAGE_ROWS = 50;
+
+/** The Members tab. Selecting a member in the table or in the graph highlights its links. */
+export function MembersPanel({ status }: { readonly status: NodeStatus }) {
+  const { members } = status;
+  const [filter, length] = [useSignal(''), useSignal(PAGE_ROWS)];
+  const selectedName = useSignal<string | undefined>(undefined);
+  const selected = members.find(({ name, local }) =>
+    selectedName.value === undefined ? local : name === selectedName.value,
+  );
+  const found = members.filter((member) =>
+    matchesFilter([member.name, member.address, stateOf(member).label, ...tagsOf(member)].join('\n'), filter.value),
+  );
+  const search = <SearchField label="Filter members" placeholder="Name, state or tag" text={filter} />;
+  return (
+    <div class="node-split">
+      <Card title="Members" icon={Users} actions={search} class="member-table">
+        {found.length === 0 ? (
+          <EmptyState icon={SearchX} title="No member matches">
+            Filter by name, address, state or tag, for example “failed” or “role=worker”.
+          </EmptyState>
+        ) : (
+          <Table columns={['Member', 'State', 'Last change', 'Tags']}>
+            {found.slice(0, length.value).map((member) => (
+              <MemberRow key={member.name} member={member} status={status} selectedName={selectedName} />
+            ))}
+          </Table>
+        )}
+        <MoreButton length={length} total={found.length} step={PAGE_ROWS} />
+      </Card>
+      <Card title="Who is connected to whom" icon={Waypoints} class="member-links">
+        <MemberGraph members={members} selected={selected} onSelect={(name) => (selectedName.value = name)} />
+        {selected && (
+          <p role="status">
+            <b>
+              <bdi>{selected.name}</bdi>
+            </b>{' '}
+            {describeLinks(selected)}
+          </p>
+        )}
+        <p class="node-note">Select a member to highlight its links. This is the view of this node.</p>
+      </Card>
+    </div>
+  );
+}
+
+interface MemberRowProps {
+  readonly member: Member;
+  readonly status: NodeStatus;
+  readonly selectedName: Signal<string | undefined>;
+}
+
+function MemberRow({ member, status, selectedName }: MemberRowProps) {
+  const { name, address, local } = member;
+  return (
+    <tr>
+      <th scope="row">
+        <button type="button" class="plain" title="Highlight its links" onClick={() => (selectedName.value = name)}>
+          <bdi>{name}</bdi>
+        </button>{' '}
+        <span class="node-note">{[address !== name && address, local && 'this node'].filter(Boolean).join(' · ')}</span>
+      </th>
+      <td>
+        <StateBadge member={member} />
+      </td>
+      <td>{describeChange(member, status)}</td>
+      <td>
+        <span class="member-tags">
+          {tagsOf(member).map((tag) => (
+            <Badge key={tag}>{tag}</Badge>
+          ))}
+        </span>
+      </td>
+    </tr>
+  );
+}
+
+function StateBadge({ member }: { readonly member: Member }) {
+  const { label, badge } = stateOf(member);
+  return <Badge {...badge}>{label}</Badge>;
+}
+
+function stateOf(member: Member): (typeof STATES)[number] {
+  return STATES.find(({ state }) => state === member.state) ?? STATES[0];
+}
+
+function tagsOf({ tags }: Member): string[] {
+  return Object.entries(tags)
+    .map(([key, value]) => `${key}=${value}`)
+    .sort();
+}
+
+function describeChange({ reason, changeTime }: Member, { info }: NodeStatus): string {
+  return `${REASONS[reason] ?? 'Changed'} ${formatAge(ageOf(changeTime, info))}`;
+}
+
+function describeLinks({ neighbors }: Member): string {
+  return neighbors.length === 0
+    ? 'has no links.'
+    : `has ${formatCount(neighbors.length, 'link')}: ${neighbors.join(', ')}.`;
+}

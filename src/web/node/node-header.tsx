@@ -1,0 +1,77 @@
+// The header of the node view: the node's name, health and properties.
+
+import { Eye, Lock, LockOpen, Power } from 'lucide-preact';
+import type { ComponentChildren } from 'preact';
+import { formatCount } from '../../core/format.js';
+import { Badge } from '../ui/components.js';
+import { ConfirmButton, CopyButton } from '../ui/controls.js';
+import { formatDuration } from '../ui/text.js';
+import { isVirtualAddress, type PanelProps } from './node-session.js';
+import { ageOf, type Warning } from './status.js';
+
+export function NodeHeader({ session, status, warnings }: PanelProps & { readonly warnings: readonly Warning[] }) {
+  const { info, scope } = status;
+  const { cluster, gossipAddress, uiAddress, encrypted, startTime, strategy, version } = info;
+  const isLive = session.watcher.state.value.kind === 'live';
+  return (
+    <div class="node-header">
+      <div class="node-title">
+        <h1>
+          <bdi>{session.name?.node ?? info.name}</bdi>
+        </h1>
+        {isLive ? <Health warnings={warnings} /> : <Badge tone="bad">Not responding</Badge>}
+        {!session.canWrite && <Badge icon={Eye}>Read-only access</Badge>}
+      </div>
+      {session.name === undefined && isLive && (scope === '' || scope === 'admin') && (
+        <ConfirmButton
+          class="ghost"
+          question="Shut down this node? This page will stop working."
+          confirmLabel="Shut down"
+          onCommand={() => session.shutDown()}
+        >
+          <Power /> Shut down
+        </ConfirmButton>
+      )}
+      <dl class="node-properties">
+        {!isVirtualAddress(gossipAddress) && <Address label="Gossip" address={gossipAddress} />}
+        {uiAddress !== '' && <Address label="API" address={uiAddress} />}
+        <Property label="Cluster">{cluster === '' ? 'None (course mode)' : <bdi>{cluster}</bdi>}</Property>
+        <Property label="Encryption">
+          {encrypted ? <Lock /> : <LockOpen />} {encrypted ? 'On' : 'Off'}
+        </Property>
+        {strategy !== '' && <Property label="Strategy">{strategy}</Property>}
+        <Property label="Uptime">{formatDuration(ageOf(startTime, info))}</Property>
+        {version !== '' && <Property label="Version">{version}</Property>}
+      </dl>
+    </div>
+  );
+}
+
+function Health({ warnings }: { readonly warnings: readonly Warning[] }) {
+  const [worst] = warnings;
+  return (
+    <span role="status">
+      <Badge tone={worst?.tone ?? 'good'}>
+        {worst === undefined ? 'Healthy' : worst.tone === 'bad' ? 'Unhealthy' : formatCount(warnings.length, 'warning')}
+      </Badge>
+    </span>
+  );
+}
+
+function Property({ label, children }: { readonly label: string; readonly children: ComponentChildren }) {
+  return (
+    <div>
+      <dt>{label}</dt>
+      <dd>{children}</dd>
+    </div>
+  );
+}
+
+function Address({ label, address }: { readonly label: string; readonly address: string }) {
+  return (
+    <Property label={label}>
+      {address}
+      <CopyButton text={address} what={`the address ${address}`} isCompact />
+    </Property>
+  );
+}
