@@ -304,10 +304,12 @@ class Storage:
     Attributes:
         data_directory: Directory that contains the log.
         sync_mode: When the node considers a message stored.
+        full: True while the disk is full.
     """
 
     data_directory: str
     sync_mode: SyncMode
+    full: bool
 
 
 @dataclass(frozen=True)
@@ -370,6 +372,8 @@ class NodeInfo:
         stalls: Origins on which the node stays behind a peer without progress.
         membership: Summary of the node's view of its cluster. None if the node runs without membership.
         encrypted: True if the node encrypts its gossip traffic with a cluster key.
+        current_time: Current time on the node's clock, which is virtual in an emulated network.
+        newest_offset: Offset of the newest message in the log, or 0 if there is none.
     """
 
     name: str
@@ -389,6 +393,8 @@ class NodeInfo:
     stalls: list[ReplicationStall]
     membership: MembershipSummary | None
     encrypted: bool
+    current_time: datetime | None
+    newest_offset: int
 
 
 @dataclass(frozen=True)
