@@ -36,11 +36,7 @@ export function MemberGraph({ members, selected, onSelect }: MemberGraphProps) {
   return (
     <>
       <svg class="member-graph" viewBox="-235 -190 470 380" role="img" aria-label="Links between the members">
-        <path
-          class="links"
-          d={members.map(linksOf).join('')}
-          opacity={isSmall ? 0.6 : 0.25}
-        />
+        <path class="links" d={members.map(linksOf).join('')} opacity={isSmall ? 0.6 : 0.25} />
         {selected && <path class="selected-links" d={linksOf(selected)} />}
         {members.toReversed().map((member) => (
           <MemberMark

@@ -29,7 +29,8 @@ const VIEWPORTS = sampleUnlessThorough(
 async function violationsOf(page: Page): Promise<readonly string[]> {
   const found: string[] = [];
   for (const { colorScheme, width } of VIEWPORTS) {
-    await page.emulateMedia({ colorScheme });
+    // Without reduced motion, axe could measure colors in the middle of their transition to the new scheme.
+    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize({ width, height: 750 });
     const violations = await page.evaluate(async () => {
       const { violations } = await axe.run(document, {
