@@ -174,12 +174,12 @@ function chooseLabelSides(
 }
 
 /**
- * Reports whether a line segment crosses the ellipse inscribed in `area`. Scaling the x axis turns the ellipse into a
- * circle.
+ * Reports whether a line segment crosses the ellipse through the corners of `area`. Scaling the x axis turns the
+ * ellipse into a circle.
  */
 function crosses([a, b]: readonly [Point, Point], area: Area): boolean {
   const squeeze = ({ x, y }: Point): Point => ({ x: (x * area.height) / area.width, y });
-  return distanceToLine(squeeze(area), squeeze(a), squeeze(b)) < area.height / 2;
+  return distanceToLine(squeeze(area), squeeze(a), squeeze(b)) < area.height / Math.SQRT2;
 }
 
 function overlap(a: Area, b: Area): boolean {
