@@ -2,8 +2,9 @@
 // backends: a server reached over HTTP (http-api.ts) and the emulator in a web worker (playground/emulator-api.ts).
 
 import { type Client, Code, ConnectError, createClient, type Transport } from '@connectrpc/connect';
+import { readAll } from '../../../clients/typescript/src/values.js';
 import { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
-import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { type NetworkLink, type NetworkNode, NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
 
 /** Identifies a node within a network. For a standalone node, callers pass undefined instead of a `NodeRef`. */
 export interface NodeRef {
@@ -39,6 +40,25 @@ export class Api {
   node(name: NodeRef | undefined): Client<typeof NodeService> {
     return createClient(NodeService, name === undefined ? this.transport : withNode(this.transport, name));
   }
+}
+
+/** Page size for listing nodes and links. */
+const LIST_PAGE_SIZE = 10_000;
+
+/** Returns all nodes of a network. GetNetwork truncates its list of nodes in large networks. */
+export function listAllNodes({ networks }: Api, network: string, signal?: AbortSignal): Promise<NetworkNode[]> {
+  return readAll(
+    (page) => networks.listNodes({ network, pageSize: LIST_PAGE_SIZE, ...page }, signal && { signal }),
+    'nodes',
+  );
+}
+
+/** Returns all links of a network. GetNetwork truncates its list of links in large networks. */
+export function listAllLinks({ networks }: Api, network: string, signal?: AbortSignal): Promise<NetworkLink[]> {
+  return readAll(
+    (page) => networks.listLinks({ network, pageSize: LIST_PAGE_SIZE, ...page }, signal && { signal }),
+    'links',
+  );
 }
 
 /** Transfers files between the user's computer and a node. */

@@ -3,7 +3,7 @@
 import type { Client } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import type { NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
-import type { Api, NodeRef } from '../api/api.js';
+import { type Api, listAllLinks, type NodeRef } from '../api/api.js';
 import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, Uploads } from './files.js';
@@ -132,7 +132,7 @@ export class PeerNames {
   }
 
   private async read({ network, node }: NodeRef): Promise<void> {
-    const { links } = await this.api.networks.getNetwork({ network });
+    const links = await listAllLinks(this.api, network);
     const known = new Set(this.names.value.values());
     const neighbors = links
       .flatMap(({ a, b }) => (a === node ? [b] : b === node ? [a] : []))

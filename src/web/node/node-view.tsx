@@ -5,7 +5,7 @@ import { Cable, FolderOpen, LayoutDashboard, Terminal, Users } from 'lucide-prea
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import type { Api, NodeRef } from '../api/api.js';
+import { type Api, listAllNodes, type NodeRef } from '../api/api.js';
 import { RecentCalls } from '../calls/calls.js';
 import { Badge, Callout, ErrorState, FlagText, type Tab, Tabs } from '../ui/components.js';
 import { CommandButton, ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
@@ -138,13 +138,14 @@ function useUnreadTitle({ inbox, name }: NodeSession, ownName = ''): void {
 const STATE_POLL_INTERVAL_MS = 2_000;
 
 /** Buttons that resume a paused node or restart a crashed node. Displayed when a node in a network stops responding. */
-function RestartButtons({ api: { networks }, name: { network, node } }: { readonly api: Api; readonly name: NodeRef }) {
+function RestartButtons({ api, name: { network, node } }: { readonly api: Api; readonly name: NodeRef }) {
   const { response } = usePoll(
-    (signal) => networks.getNetwork({ network }, { signal }),
+    (signal) => listAllNodes(api, network, signal),
     STATE_POLL_INTERVAL_MS,
     `${network}/${node}`,
   );
-  const state = response.value?.nodes.find(({ name }) => name === node)?.state;
+  const state = response.value?.find(({ name }) => name === node)?.state;
+  const { networks } = api;
   const request = { network, nodes: { names: [node] } };
   if (state === NodeState.PAUSED)
     return (

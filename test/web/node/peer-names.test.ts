@@ -11,7 +11,13 @@ const LINKS = [
 function namesOf(node: string): { readonly names: PeerNames; readonly asked: string[] } {
   const asked: string[] = [];
   const api = {
-    networks: { getNetwork: () => Promise.resolve({ links: LINKS }) },
+    networks: {
+      // Each page has one link, so a lookup that ignores later pages misses neighbors.
+      listLinks: ({ pageToken }: { readonly pageToken?: string }) => {
+        const next = Number(pageToken ?? '') + 1;
+        return Promise.resolve({ links: [LINKS[next - 1]], nextPageToken: next < LINKS.length ? String(next) : '' });
+      },
+    },
     node: ({ node: name }: { readonly node: string }) => ({
       getNode: () => {
         asked.push(name);

@@ -16,7 +16,14 @@ import type {
   NetworkEvent,
   WatchNetworkResponse,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { type Api, type ConnectionState, describeError, isPermanentError } from '../../api/api.js';
+import {
+  type Api,
+  type ConnectionState,
+  describeError,
+  isPermanentError,
+  listAllLinks,
+  listAllNodes,
+} from '../../api/api.js';
 import { wait } from '../../ui/browser.js';
 import { MemberLoader } from './member-loader.js';
 import type { NetworkModel } from './network-model.js';
@@ -205,23 +212,12 @@ export class NetworkWatcher {
   }
 }
 
-/** Page size for listing nodes and links. */
-const LIST_PAGE_SIZE = 10_000;
-
 /** Fetches a network with all of its nodes and links. GetNetwork alone returns truncated lists for large networks. */
-async function fetchSnapshot({ networks }: Api, network: string, signal: AbortSignal): Promise<GetNetworkResponse> {
-  const snapshot = await networks.getNetwork({ network }, { signal });
+async function fetchSnapshot(api: Api, network: string, signal: AbortSignal): Promise<GetNetworkResponse> {
+  const snapshot = await api.networks.getNetwork({ network }, { signal });
   const { nodeCount = 0, linkCount = 0n } = snapshot.network ?? {};
-  if (nodeCount > snapshot.nodes.length)
-    snapshot.nodes = await readAll(
-      (page) => networks.listNodes({ network, pageSize: LIST_PAGE_SIZE, ...page }, { signal }),
-      'nodes',
-    );
-  if (linkCount > snapshot.links.length)
-    snapshot.links = await readAll(
-      (page) => networks.listLinks({ network, pageSize: LIST_PAGE_SIZE, ...page }, { signal }),
-      'links',
-    );
+  if (nodeCount > snapshot.nodes.length) snapshot.nodes = await listAllNodes(api, network, signal);
+  if (linkCount > snapshot.links.length) snapshot.links = await listAllLinks(api, network, signal);
   return snapshot;
 }
 
