@@ -302,6 +302,11 @@ test('the gzipped web UI is at most 120 kB', () => {
   expect(gzipSync(readFileSync(join(ROOT, 'dist/page.html')), { level: 9 }).length).toBeLessThanOrEqual(120_000);
 });
 
+test('only the playground contains CodeMirror', () => {
+  const hasCodeMirror = (file: string) => readFileSync(join(ROOT, 'dist', file), 'utf8').includes('cm-scroller');
+  expect([hasCodeMirror('page.html'), hasCodeMirror('playground.html')]).toEqual([false, true]);
+});
+
 test('building without TypeScript prints a warning about missing type declarations and removes stale declarations', () => {
   const clone = join(outside, 'clone');
   mkdirSync(join(clone, 'dist/types'), { recursive: true });

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { StrategyFactory } from '../../src/core/dissemination/strategy.js';
 import { CHALLENGES, type Challenge } from '../../src/web/strategy-editor/challenges.js';
 import { evaluateStrategy } from '../../src/web/strategy-editor/evaluate.js';
+import { findRejectedLine } from '../../src/web/strategy-editor/source.js';
 
 const [lossless, lossy, efficient] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
 
@@ -21,15 +22,15 @@ test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redunda
   const diagnose = async (strategy: StrategyFactory, challenge: Challenge) =>
     (await evaluateStrategy({ default: strategy }, challenge)).diagnosis;
   expect((await diagnose(toOne, lossless))?.text).toMatch(
-    /^n\d+ never received message 1 from n1\. Its neighbor n1 had the message but did not forward it\.$/,
+    /^n\d+ never received message n1:1\. Its neighbor n1 had the message but did not forward it\.$/,
   );
   const lost = await diagnose(flood, lossy);
   const isLost =
-    /^(n\d+) never received message \d+ from n\d+\. Its neighbor (n\d+) had the message but did not retransmit it after it was lost/;
+    /^(n\d+) never received message n\d+:\d+\. Its neighbor (n\d+) had the message but did not retransmit it after it was lost/;
   const [, node, neighbor] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
   expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbor} → ${node}, lost$`)));
   expect((await diagnose(flood, efficient))?.text).toMatch(
-    /^n\d+ sent message 1 from n1 to n\d+, but n\d+ received it from another node/,
+    /^n\d+ sent message n1:1 to n\d+, but n\d+ received it from another node/,
   );
 });
 
@@ -67,4 +68,15 @@ test('evaluateStrategy rejects forwarding loops, async callbacks and calls to co
   await expect(evaluate((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
     'connect is not a function',
   );
+});
+
+test.for<[string, unknown, number]>([
+  ['// onRumors\nexport default () => ({\n  onRumors() {},\n});', () => ({ onRumors() {} }), 3],
+  ['async function f() {}\nexport default () => ({\n  async onRumor() {},\n});', () => ({ async onRumor() {} }), 3],
+  ['/* export default\n*/\nexport default () => {};', () => {}, 3],
+  ['\nexport default 5;', 5, 2],
+  ['const a = 1;\n', undefined, 1],
+])('findRejectedLine locates the reason for rejecting %j', async ([source, create, line]) => {
+  const message = await evaluateStrategy({ default: create as StrategyFactory }, lossless).then(() => '', String);
+  expect(findRejectedLine(source, message)).toBe(line);
 });

@@ -4,7 +4,10 @@ import type { NetworkReport } from '../../testbed/recording/network-report.js';
 
 /** A goal for a custom dissemination strategy: deliver every message to every node, optionally within limits. */
 export interface Challenge {
+  /** Short, unique name for the challenge's tab. */
+  readonly name: string;
   readonly title: string;
+  readonly description: string;
   /** Contents of the network file in which the strategy runs. */
   readonly file: string;
   /** Maximum number of packets per message, and maximum time to reach the last node in milliseconds. */
@@ -22,10 +25,25 @@ timeout: 25 s
 `;
 
 export const CHALLENGES: readonly [Challenge, ...Challenge[]] = [
-  { title: 'Reach every node', file: networkFile('0%') },
-  { title: 'Reach every node with 20% packet loss', file: networkFile('20%') },
   {
+    name: 'Coverage',
+    title: 'Reach every node',
+    description:
+      'The network has 25 nodes with four neighbors each, and every link takes 100 ms. Three nodes publish 20 messages in total. Deliver all of them to every node.',
+    file: networkFile('0%'),
+  },
+  {
+    name: 'Packet loss',
+    title: 'Reach every node with 20% packet loss',
+    description:
+      'The same 25 nodes now lose one packet in five. Anti-entropy is disabled, so a lost packet is sent again only if your strategy sends it.',
+    file: networkFile('20%'),
+  },
+  {
+    name: 'Efficiency',
     title: 'Deliver in 450 ms with at most 32 packets per message',
+    description:
+      'No packets are lost, but flooding sends too many. Find out which links deliver only duplicates, and stop using them.',
     file: networkFile('0%'),
     limits: { datagrams: 32, time: 450 },
   },

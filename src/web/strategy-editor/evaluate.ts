@@ -49,8 +49,11 @@ export interface StrategyError {
   readonly line?: number | undefined;
 }
 
-/** A message from the worker to the editor: a heartbeat, the final result or an error. */
-export type EvaluationMessage = 'running' | StrategyEvaluation | StrategyError;
+/**
+ * A message from the worker to the editor: a heartbeat, the final result or an error. A heartbeat is the number of
+ * strategies that have finished.
+ */
+export type EvaluationMessage = number | StrategyEvaluation | StrategyError;
 
 /**
  * Waits for a challenge from the editor, evaluates the strategy and replies with heartbeats and a result.
@@ -61,10 +64,10 @@ export function serveEvaluation(load: (exports: StrategyExports) => void): void 
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
     const reply = (message: EvaluationMessage): void => port?.postMessage(message);
     const run = async (): Promise<StrategyEvaluation> => {
-      reply('running');
+      reply(0);
       const module: StrategyExports = {};
       load(module);
-      return evaluateStrategy(module, challenge, () => reply('running'));
+      return evaluateStrategy(module, challenge, reply);
     };
     run().then(reply, (error) => reply(toStrategyError(error, load.toString().split('\n').length)));
   });
@@ -81,18 +84,18 @@ function toStrategyError(error: unknown, lines: number): StrategyError {
 /**
  * Runs a custom strategy and the built-in strategies against a challenge.
  *
- * @param heartbeat Called repeatedly during the run, unless a strategy callback blocks.
+ * @param heartbeat Called repeatedly with the number of finished strategies, unless a strategy callback blocks.
  * @throws Any error that the strategy throws.
  */
 export async function evaluateStrategy(
   module: StrategyExports,
   challenge: Challenge,
-  heartbeat: () => void = () => {},
+  heartbeat: (finished: number) => void = () => {},
 ): Promise<StrategyEvaluation> {
   const log = new SendLog();
-  const custom = await runChallenge(challenge, strategyOf(module, log), heartbeat, log);
-  const tree = await runChallenge(challenge, BUILT_IN_STRATEGIES.tree, heartbeat);
-  const mongering = await runChallenge(challenge, BUILT_IN_STRATEGIES.mongering, heartbeat);
+  const custom = await runChallenge(challenge, strategyOf(module, log), () => heartbeat(0), log);
+  const tree = await runChallenge(challenge, BUILT_IN_STRATEGIES.tree, () => heartbeat(1));
+  const mongering = await runChallenge(challenge, BUILT_IN_STRATEGIES.mongering, () => heartbeat(2));
   return {
     reports: [custom.report(), tree.report(), mongering.report()],
     diagnosis: diagnose(custom, log.sent, challenge),
@@ -251,7 +254,7 @@ class MessageSpread {
   }
 
   private get title(): string {
-    return `message ${this.message.id} from ${this.message.origin}`;
+    return `message ${this.message.origin}:${this.message.id}`;
   }
 
   private toDiagnosis(

@@ -2,7 +2,7 @@
 // network access, and the worker inherits both restrictions.
 addEventListener('message', ({ data: { program, challenge }, ports: [port] }) => {
   const worker = new Worker(URL.createObjectURL(program as Blob));
-  // Report syntax errors in the strategy. Only this event provides their line number.
+  // Report uncaught errors in the strategy. Only this event provides their line number.
   worker.addEventListener('error', (event) => {
     event.preventDefault();
     parent.postMessage({ message: event.message.replace('Uncaught ', ''), line: event.lineno }, '*');

@@ -4,6 +4,7 @@
 import { EMULATOR_SOURCE } from '../playground/emulator-api.js';
 import type { Challenge } from './challenges.js';
 import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './evaluate.js';
+import { findRejectedLine, findSyntaxError, toScript } from './source.js';
 
 /** Source code of the iframe's script, injected by scripts/build/page.mjs. */
 declare const STRATEGY_FRAME: string;
@@ -11,14 +12,24 @@ declare const STRATEGY_FRAME: string;
 /** Maximum time between heartbeats from the worker, in milliseconds. */
 const HEARTBEAT_TIMEOUT_MS = 3_000;
 
+const CANCELED: StrategyError = { message: 'the run was canceled' };
+
 /**
  * Evaluates a strategy's source code in a sandbox that cannot access the network, this page or its storage. The
  * strategy can forge the result, so callers must display the result only as text.
+ *
+ * @param onProgress Called with the number of strategies that have finished.
+ * @param signal Stops the evaluation, which then resolves to an error.
  */
 export async function evaluateInSandbox(
   source: string,
   challenge: Challenge,
+  onProgress: (finished: number) => void,
+  signal: AbortSignal,
 ): Promise<StrategyEvaluation | StrategyError> {
+  const syntaxError = await findSyntaxError(source);
+  if (syntaxError !== undefined) return syntaxError;
+  if (signal.aborted) return CANCELED;
   // The strategy comes first so that line numbers in errors match the editor.
   const program = new Blob([
     `function peersterStrategy(exports) {"use strict";${toScript(source)}\n}\n`,
@@ -33,7 +44,10 @@ export async function evaluateInSandbox(
   document.body.append(frame);
   const stop = new AbortController();
   try {
-    return await awaitResult(port1, frame, stop);
+    const result = await awaitResult(port1, frame, onProgress, AbortSignal.any([signal, stop.signal]));
+    if (!('message' in result)) return result;
+    const message = String(result.message).replace(/^the strategy: /, '');
+    return { message, line: result.line ?? findRejectedLine(source, message) };
   } finally {
     stop.abort();
     port1.close();
@@ -41,23 +55,30 @@ export async function evaluateInSandbox(
   }
 }
 
-/** Waits for the worker's result, a syntax error reported by the iframe, or a heartbeat timeout. */
+/** Waits for the worker's result, an uncaught error reported by the iframe, a heartbeat timeout or cancellation. */
 function awaitResult(
   port: MessagePort,
   frame: HTMLIFrameElement,
-  { signal }: AbortController,
+  onProgress: (finished: number) => void,
+  signal: AbortSignal,
 ): Promise<StrategyEvaluation | StrategyError> {
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout>;
     const onTimeout = (): void =>
       resolve({
-        message: `timed out after ${HEARTBEAT_TIMEOUT_MS / 1_000} s waiting for a strategy callback to return`,
+        message: `timed out after ${HEARTBEAT_TIMEOUT_MS / 1_000} s waiting for a strategy callback to return; check for an infinite loop`,
       });
-    port.addEventListener('message', ({ data }: MessageEvent<EvaluationMessage>) => {
-      clearTimeout(timer);
-      if (data === 'running') timer = setTimeout(onTimeout, HEARTBEAT_TIMEOUT_MS);
-      else resolve(data);
-    });
+    port.addEventListener(
+      'message',
+      ({ data }: MessageEvent<EvaluationMessage>) => {
+        clearTimeout(timer);
+        if (typeof data !== 'number') return resolve(data);
+        timer = setTimeout(onTimeout, HEARTBEAT_TIMEOUT_MS);
+        onProgress(data);
+      },
+      { signal },
+    );
+    signal.addEventListener('abort', () => resolve(CANCELED));
     port.start();
     addEventListener(
       'message',
@@ -67,11 +88,4 @@ function awaitResult(
       },
     );
   });
-}
-
-/** Converts an ES module to a function body that assigns its exports to `exports`. Line numbers are preserved. */
-function toScript(source: string): string {
-  return source
-    .replace(/(^|;\s*)export default\b/m, '$1exports.default =')
-    .replace(/(^|;\s*)export const (\w+)\s*=/gm, '$1const $2 = exports.$2 =');
 }

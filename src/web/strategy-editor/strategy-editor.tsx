@@ -1,151 +1,123 @@
 // The strategy editor, in which users write a custom dissemination strategy, compare it with the built-in strategies
 // and share it as a link.
 import { useSignal } from '@preact/signals';
-import type { ComponentChildren, TargetedKeyboardEvent } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
-import { formatNumber, formatPercent } from '../../core/format.js';
-import type { NetworkReport } from '../../testbed/recording/network-report.js';
-import { formatValue } from '../../testbed/report/format.js';
-import { decodeReplay, encodeReplay } from '../network/replay.js';
-import { CHART_MARGIN, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
-import { STRATEGY_FRAGMENT } from '../route.js';
-import { createScale } from '../ui/chart.js';
-import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
+import { ArrowRight, BookOpen, CircleX, CodeXml, Play } from 'lucide-preact';
+import { useEffect, useMemo } from 'preact/hooks';
+import { Callout, Card, Page, Tabs } from '../ui/components.js';
 import { useTitle } from '../ui/hooks.js';
-import { CHALLENGES, type Challenge, packetsPerMessage } from './challenges.js';
-import type { EvaluationMessage, StrategyEvaluation } from './evaluate.js';
-import { evaluateInSandbox } from './sandbox.js';
+import { asSentence } from '../ui/text.js';
+import { CHALLENGES } from './challenges.js';
+import { CodeEditor } from './code-editor.js';
+import type { StrategyError } from './evaluate.js';
+import { Results } from './results.js';
+import { findSyntaxError } from './source.js';
+import { Workspace } from './workspace.js';
 
-/** The initial strategy in the editor. It forwards each rumor to one neighbor and does not reach every node. */
-const DEFAULT_STRATEGY = `export default (node) => ({
-  onRumor(rumor, from) {
-    node.send(rumor, node.randomPeer(from));
-  },
-});
-`;
-
+/** The strategy editor page. `fragment` is the URL fragment, which may contain a shared strategy. */
 export function StrategyEditor({ fragment }: { readonly fragment: string }) {
   useTitle('Strategy editor');
-  const { isShared, challengeIndex, source, outcome, field, run } = useStrategy(fragment);
+  const workspace = useMemo(() => new Workspace(), []);
+  useEffect(() => void workspace.openLink(fragment), [workspace, fragment]);
+  useEffect(() => {
+    const runOnShortcut = ({ key, ctrlKey, metaKey, repeat }: KeyboardEvent): void => {
+      if (key === 'Enter' && (ctrlKey || metaKey) && !repeat) void workspace.run();
+    };
+    addEventListener('keydown', runOnShortcut);
+    return () => {
+      removeEventListener('keydown', runOnShortcut);
+      workspace.cancel();
+    };
+  }, [workspace]);
+  const { challenge, outcome, isOutdated, url, link } = workspace;
+  const next = CHALLENGES[CHALLENGES.indexOf(challenge) + 1];
+  const nextButton = next && (
+    <button type="button" onClick={() => void workspace.run(next)}>
+      Try the next goal <ArrowRight />
+    </button>
+  );
   return (
-    <main class="strategy">
-      <div onInput={() => (outcome.value = undefined)}>
-        <h1>Strategy editor</h1>
-        <p>
-          The network has 25 nodes with four neighbors each. This strategy runs on every node and decides where to
-          forward each message.{' '}
-          {isShared
-            ? 'The code was loaded from a shared link. It runs only in this page, and only after you click Run.'
-            : 'Edit the code, then click Run.'}
-        </p>
-        <CommandForm class="fields" label="Run" onCommand={run}>
-          <label>
-            Goal
-            <select
-              value={CHALLENGES[challengeIndex.value]?.title}
-              onChange={({ currentTarget }) => (challengeIndex.value = currentTarget.selectedIndex)}
-            >
-              {CHALLENGES.map(({ title }) => (
-                <option key={title}>{title}</option>
-              ))}
-            </select>
-          </label>
-          <CodeField source={source} field={field} />
-        </CommandForm>
-        <Details title="API reference">
-          <dl>
-            {Object.entries(API_REFERENCE).map(([signature, meaning]) => [
-              <dt key={signature}>{signature}</dt>,
-              <dd key={meaning}>{meaning}</dd>,
-            ])}
-          </dl>
-        </Details>
-      </div>
-      <section aria-live="polite">
-        {outcome.value && (
-          <ResultView outcome={outcome.value} next={<NextGoal challengeIndex={challengeIndex} run={run} />} />
+    <main>
+      <Page
+        title="Strategy editor"
+        description="Your code runs on every node and decides where to forward each message."
+      >
+        {link.value === 'loaded' && (
+          <Callout title="Shared strategy.">This code came from a link. It does not run until you click Run.</Callout>
         )}
-      </section>
+        {link.value instanceof Error && (
+          <Callout tone="bad" role="alert" title="Cannot load the shared strategy.">
+            {asSentence(link.value.message)}
+          </Callout>
+        )}
+        <div class="strategy-editor">
+          <Goals workspace={workspace} />
+          <Code workspace={workspace} />
+          <Results challenge={challenge} outcome={outcome} isOutdated={isOutdated} url={url} next={nextButton} />
+          <ApiReference />
+        </div>
+      </Page>
     </main>
   );
 }
 
-/**
- * Manages the editor's state and runs the strategy. Loads the code from the URL fragment if the fragment contains any.
- */
-function useStrategy(fragment: string) {
-  const isShared = fragment.includes('=');
-  const challengeIndex = useSignal(0);
-  const source = useSignal(DEFAULT_STRATEGY);
-  const outcome = useSignal<EvaluationMessage | undefined>(undefined);
-  const field = useRef<HTMLTextAreaElement>(null);
-  useEffect(() => {
-    const show = (bytes: Uint8Array): void => {
-      const text = new TextDecoder().decode(bytes);
-      [challengeIndex.value, source.value] = [Math.min(Number(text[0]) || 0, CHALLENGES.length - 1), text.slice(1)];
-    };
-    if (isShared) decodeReplay(fragment).then(show, ({ message }: Error) => (outcome.value = { message }));
-  }, [fragment]);
-  const run = async (goal = challengeIndex.value): Promise<void> => {
-    const { value: text } = source;
-    challengeIndex.value = goal;
-    outcome.value = 'running';
-    const result = await evaluateInSandbox(text, CHALLENGES[goal] as Challenge);
-    const link = await encodeReplay(new TextEncoder().encode(`${goal}${text}`), `${STRATEGY_FRAGMENT}=`);
-    // Discard the result if the code or the goal changed during the run.
-    if (source.value !== text || challengeIndex.value !== goal) return;
-    history.replaceState(null, '', link);
-    outcome.value = result;
-    if ('message' in result && result.line !== undefined) selectLine(field.current, result.line);
-  };
-  return { isShared, challengeIndex, source, outcome, field, run };
-}
-
-/** Focuses the editor and selects a line. Line numbers start at 1. */
-function selectLine(field: HTMLTextAreaElement | null, line: number): void {
-  const before = field?.value.split('\n', line - 1).map((each) => `${each}\n`);
-  const start = before?.join('').length ?? 0;
-  field?.focus();
-  field?.setSelectionRange(start, field.value.indexOf('\n', start));
-}
-
-/** The code editor. Tab indents, and Escape followed by Tab moves the focus out of the editor. */
-function CodeField({ source: text, field }: Pick<ReturnType<typeof useStrategy>, 'source' | 'field'>) {
-  const isLeaving = useRef(false);
-  const onKeyDown = (event: TargetedKeyboardEvent<HTMLTextAreaElement>): void => {
-    const { key, shiftKey, ctrlKey, metaKey, currentTarget } = event;
-    if (key === 'Enter' && (ctrlKey || metaKey)) currentTarget.form?.requestSubmit();
-    if (key === 'Tab' && !shiftKey && !isLeaving.current) {
-      event.preventDefault();
-      // execCommand is deprecated, but it is the only way to insert text that supports undo.
-      document.execCommand('insertText', false, '  ');
-    }
-    isLeaving.current = key === 'Escape';
-  };
+function Goals({ workspace: { goal, challenge } }: { readonly workspace: Workspace }) {
+  const tabs = CHALLENGES.map(({ name }, index) => ({ id: name, label: `${index + 1}. ${name}` }));
   return (
-    <textarea
-      ref={field}
-      aria-label="Strategy code in JavaScript. Tab indents. To leave the editor, press Escape and then Tab."
-      rows={12}
-      wrap="off"
-      spellcheck={false}
-      value={text}
-      onInput={({ currentTarget }) => (text.value = currentTarget.value)}
-      onKeyDown={onKeyDown}
-    />
+    <section class="card strategy-goals" aria-label="Goal">
+      <Tabs label="Goals" tabs={tabs} selected={goal}>
+        <h2>{challenge.title}</h2>
+        <p class="quiet">{challenge.description}</p>
+      </Tabs>
+    </section>
   );
 }
 
-function NextGoal({
-  challengeIndex: { value: challengeIndex },
-  run,
-}: Pick<ReturnType<typeof useStrategy>, 'challengeIndex' | 'run'>) {
-  const next = CHALLENGES[challengeIndex + 1];
-  return next === undefined ? null : (
-    <button type="button" onClick={() => void run(challengeIndex + 1)}>
-      Try the next goal: {next.title}
+function Code({ workspace }: { readonly workspace: Workspace }) {
+  const source = workspace.source.value;
+  const syntaxError = useSyntaxError(source);
+  const runError = workspace.error;
+  const actions = (
+    <button
+      type="button"
+      class="primary"
+      aria-keyshortcuts="Control+Enter Meta+Enter"
+      onClick={() => void workspace.run()}
+    >
+      <Play />
+      Run
+      <kbd aria-hidden="true">{navigator.userAgent.includes('Mac') ? '⌘' : 'Ctrl'}+Enter</kbd>
     </button>
   );
+  return (
+    <Card title="Your strategy" icon={CodeXml} class="strategy-code" actions={actions}>
+      <CodeEditor
+        source={source}
+        onEdit={(text) => workspace.edit(text)}
+        error={runError ?? syntaxError}
+        shouldRevealError={runError !== undefined}
+      />
+      <div class="editor-status">
+        <span role="status" class={syntaxError && 'failure'}>
+          {syntaxError && <CircleX />} {syntaxError ? `Syntax error on line ${syntaxError.line}` : 'JavaScript'}
+        </span>
+        <span class="keyboard-hint">Tab indents. Esc, then Tab leaves the editor.</span>
+      </div>
+    </Card>
+  );
+}
+
+/** Pause in typing after which the syntax is checked, in milliseconds. */
+const SYNTAX_CHECK_DELAY_MS = 600;
+
+/** Returns the first syntax error in `source`, or undefined if there is none or the check is still pending. */
+function useSyntaxError(source: string): StrategyError | undefined {
+  const checked = useSignal<{ source: string; error: StrategyError | undefined } | undefined>(undefined);
+  useEffect(() => {
+    const check = async () => (checked.value = { source, error: await findSyntaxError(source) });
+    const timer = setTimeout(() => void check(), SYNTAX_CHECK_DELAY_MS);
+    return () => clearTimeout(timer);
+  }, [checked, source]);
+  return checked.value?.source === source ? checked.value.error : undefined;
 }
 
 /** The entries of the API reference: the subset of docs/guides/custom-strategies.md that the challenges require. */
@@ -160,105 +132,19 @@ const API_REFERENCE = {
   rumor: 'An object with the fields origin, id and text.',
 };
 
-/** Displays an error, or the strategy's results compared with the built-in strategies and the lower bounds. */
-function ResultView({ outcome, next }: { readonly outcome: EvaluationMessage; readonly next: ComponentChildren }) {
-  if (outcome === 'running') return <p>Running…</p>;
-  if ('message' in outcome)
-    return (
-      <>
-        <h2 class="failure">
-          {outcome.line === undefined ? 'The strategy failed to run' : `Error on line ${outcome.line}`}
-        </h2>
-        <p>{outcome.message}</p>
-        {/SyntaxError/.test(outcome.message) && (
-          <p>The editor accepts only plain JavaScript. Remove any imports and type annotations.</p>
-        )}
-      </>
-    );
-  const { reports, diagnosis } = outcome;
+function ApiReference() {
   return (
-    <>
-      <h2 class={diagnosis === undefined ? 'done' : ''}>
-        {diagnosis === undefined ? '✓ Goal reached' : 'Goal not reached'}
-      </h2>
-      <CoverageCurves reports={reports} />
-      <ResultTable reports={reports} />
-      <p class="quiet">
-        The built-in tree and mongering strategies are shown for comparison. The dashed line marks the lower bound on
-        delivery time.
-      </p>
-      {diagnosis === undefined && next}
-      {diagnosis !== undefined && (
-        <>
-          <h3>First problem</h3>
-          <p>
-            {diagnosis.text}{' '}
-            {diagnosis.datagrams.length > 0 && 'These packets carried the message to or from the two nodes:'}
-          </p>
-          <ol>
-            {diagnosis.datagrams.map((datagram) => (
-              <li key={datagram}>{datagram}</li>
-            ))}
-          </ol>
-        </>
-      )}
-      <p>
-        <CopyButton text={location.href} what="a link to this strategy" /> a link to this strategy. The code does not
-        run until the recipient clicks Run.
-      </p>
-    </>
-  );
-}
-
-function ResultTable({ reports }: Pick<StrategyEvaluation, 'reports'>) {
-  const rows = reports.map((report, index) => {
-    const arrived =
-      report.residue > 0
-        ? `never (${formatPercent(1 - report.residue)} delivered)`
-        : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
-    return [['yours', 'tree', 'mongering'][index], arrived, formatNumber(packetsPerMessage(report))];
-  });
-  const [{ lowerBounds, rumors }] = reports;
-  const lowerBoundRow = [
-    'lower bound',
-    formatValue(lowerBounds.ms, ' ms'),
-    formatNumber(lowerBounds.payloads / rumors),
-  ];
-  return (
-    <Table columns={['Strategy', 'Time to reach all nodes', 'Packets per message']}>
-      {[...rows, lowerBoundRow].map(([name, ...figures], index) => (
-        <tr key={name}>
-          <th scope="row" class={`strategy-${index}`}>
-            {name}
-          </th>
-          {figures.map((figure, column) => (
-            <td key={column}>{figure}</td>
-          ))}
-        </tr>
-      ))}
-    </Table>
-  );
-}
-
-/** Plots delivery coverage over time for each strategy. */
-function CoverageCurves({ reports }: Pick<StrategyEvaluation, 'reports'>) {
-  const end = Math.max(...reports.map(({ curve }) => curve.step * curve.fractions.length));
-  const x = createScale(end, CHART_MARGIN.left, CHART_SIZE.width - CHART_MARGIN.right);
-  const y = createScale(1, CHART_SIZE.height - CHART_MARGIN.bottom, CHART_MARGIN.top);
-  const pathOf = ({ step, fractions }: NetworkReport['curve']): string =>
-    curvePath({ times: fractions.map((_, at) => (at + 1) * step), mean: fractions }, x, y, end);
-  return (
-    <svg
-      class="chart"
-      viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`}
-      role="img"
-      aria-label="Delivery coverage over time"
-    >
-      <CoverageAxes x={x} y={y} />
-      <path class="bound" d={`M${x(reports[0].lowerBounds.ms)},${y(0)}V${y(1)}`} />
-      {reports.map(({ curve }, index) => (
-        <path key={index} class={`curve strategy-${index}`} d={pathOf(curve)} />
-      ))}
-    </svg>
+    <Card title="API reference" icon={BookOpen} class="strategy-api">
+      <dl>
+        {Object.entries(API_REFERENCE).map(([signature, meaning]) => (
+          <div key={signature}>
+            <dt>
+              <code>{signature}</code>
+            </dt>
+            <dd>{meaning}</dd>
+          </div>
+        ))}
+      </dl>
+    </Card>
   );
 }

@@ -100,6 +100,19 @@ test('every tab of the node view passes the axe accessibility checks while a mem
   }
 });
 
+test('the strategy editor passes the axe accessibility checks with results and with an error', async ({
+  page,
+  server,
+}) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  await page.evaluate(AXE);
+  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('heading', { name: 'Goal not reached' }).waitFor();
+  await page.getByRole('textbox', { name: 'Strategy code' }).fill('const a = ["b", 1].length 2; // Comment');
+  await page.getByText('Syntax error on line 1').waitFor();
+  expect(await violationsOf(page)).toEqual([]);
+});
+
 test('run reports, comparison pages and sweep pages pass the axe accessibility checks', async ({
   page,
   onTestFinished,

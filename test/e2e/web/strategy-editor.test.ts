@@ -2,8 +2,10 @@
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
+import { ROOT } from '../../architecture/sources.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
@@ -12,6 +14,13 @@ const FLOOD = `export default (node) => ({
     for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
   },
 });`;
+
+/** Returns the code in the editor, which must have no inline error. */
+async function codeOf(page: Page): Promise<string> {
+  return (await page.locator('.cm-line').allTextContents()).join('\n');
+}
+
+const resultsOf = (page: Page) => page.getByRole('region', { name: 'Results' });
 
 /** Runs a strategy in the editor and waits for the heading of the expected result. */
 async function runStrategy(page: Page, strategy: string, result: string): Promise<void> {
@@ -39,8 +48,8 @@ test('a user can run a custom strategy in three steps from the start page, and a
   );
   const reader = await pages.open();
   await reader.goto(page.url());
-  await expect.poll(() => reader.getByRole('textbox', { name: 'Strategy code' }).inputValue()).toBe(FLOOD);
-  expect(await reader.locator('section').textContent()).toBe('');
+  await expect.poll(() => codeOf(reader)).toBe(FLOOD);
+  expect(await resultsOf(reader).textContent()).toContain('No results yet');
   await page.getByRole('button', { name: 'Try the next goal' }).click();
   await page.getByRole('heading', { name: 'Goal not reached' }).waitFor();
 });
@@ -51,10 +60,12 @@ test('the strategy editor shows the line of a syntax or runtime error and stops 
 }) => {
   await page.goto(`${server.url}playground.html#strategy`);
   await runStrategy(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
-  await page.getByText('SyntaxError').waitFor();
+  await resultsOf(page).getByText('SyntaxError').waitFor();
   await page.getByText('Remove any imports and type annotations').waitFor();
   await runStrategy(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
-  await page.getByText('TypeError: node.friends is not iterable').waitFor();
+  await page.locator('.error-line', { hasText: /for \(const.*TypeError: node.friends is not iterable/ }).waitFor();
+  await runStrategy(page, FLOOD.replace('onRumor', 'onRumors'), 'Error on line 2');
+  await page.locator('.error-line', { hasText: /onRumors\(.*did you mean "onRumor"/ }).waitFor();
   await runStrategy(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
   await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
 });
@@ -67,10 +78,31 @@ test('editing a running strategy cancels the run, keeps the edit and shows no st
   const field = page.getByRole('textbox', { name: 'Strategy code' });
   await field.fill('for (;;);');
   await field.press('Control+Enter');
-  await page.getByText('Running…').waitFor();
+  await page.getByText('Running your strategy…').waitFor();
   await field.press('x');
-  await page.locator('button:enabled', { hasText: 'Run' }).waitFor();
-  expect([await field.inputValue(), await page.locator('section').textContent()]).toEqual(['for (;;);x', '']);
+  await resultsOf(page).getByText('No results yet').waitFor();
+  await expect.poll(() => page.locator('iframe').count()).toBe(0);
+  expect(await codeOf(page)).toBe('for (;;);x');
+});
+
+test('the editor opens from disk, marks syntax errors without running the code, and does not trap the keyboard', async ({
+  page,
+}) => {
+  await page.goto(`${pathToFileURL(`${ROOT}dist/playground.html`).href}#strategy`);
+  const field = page.getByRole('textbox', { name: 'Strategy code' });
+  await field.fill('for (;;);\nlet a = ;');
+  await page.locator('.error-line', { hasText: /^let a = ;SyntaxError/ }).waitFor();
+  await field.fill('let a;');
+  await field.press('Tab');
+  expect(await codeOf(page)).toBe('  let a;');
+  await field.press('Control+z');
+  expect(await codeOf(page)).toBe('let a;');
+  await field.press('Control+a');
+  await field.press('Escape');
+  await page.keyboard.press('Shift+Tab');
+  expect(await page.locator(':focus').textContent()).toMatch(/^Run/);
+  await page.reload();
+  await expect.poll(() => codeOf(page)).toBe('let a;');
 });
 
 /**
