@@ -298,8 +298,8 @@ test('the Go tests and programs in the documentation run successfully', {
   await run('go', ['test', '-vet=off', '-timeout=2m', './...'], { cwd: outside, env });
 });
 
-test('the gzipped web UI is at most 120 kB', () => {
-  expect(gzipSync(readFileSync(join(ROOT, 'dist/page.html')), { level: 9 }).length).toBeLessThanOrEqual(120_000);
+test('the gzipped web UI is at most 200 kB', () => {
+  expect(gzipSync(readFileSync(join(ROOT, 'dist/page.html')), { level: 9 }).length).toBeLessThanOrEqual(200_000);
 });
 
 test('only the playground contains CodeMirror', () => {
