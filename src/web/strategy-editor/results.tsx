@@ -165,9 +165,7 @@ function KeyFigures({ report, limits }: { readonly report: NetworkReport; readon
 function ResultTable({ reports }: Pick<StrategyEvaluation, 'reports'>) {
   const rows = reports.map((report, index) => [
     STRATEGY_NAMES[index],
-    report.residue > 0
-      ? `never (${formatPercent(1 - report.residue)})`
-      : formatValue(deliveryTime(report), ' ms'),
+    report.residue > 0 ? `never (${formatPercent(1 - report.residue)})` : formatValue(deliveryTime(report), ' ms'),
     formatNumber(packetsPerMessage(report)),
   ]);
   const [{ lowerBounds, rumors }] = reports;
@@ -209,7 +207,9 @@ function CoverageCurves({ reports }: Pick<StrategyEvaluation, 'reports'>) {
       >
         <CoverageAxes x={x} y={y} />
         <path class="series-3" d={`M${x(reports[0].lowerBounds.ms)},${y(0)}V${y(1)}`} />
-        {reports.map(({ curve }, index) => <path key={index} class={`series-${index}`} d={pathOf(curve)} />)}
+        {reports.map(({ curve }, index) => (
+          <path key={index} class={`series-${index}`} d={pathOf(curve)} />
+        ))}
       </svg>
     </div>
   );

@@ -46,7 +46,7 @@ export async function evaluateInSandbox(
   try {
     const result = await awaitResult(port1, frame, onProgress, AbortSignal.any([signal, stop.signal]));
     if (!('message' in result)) return result;
-    const message = String(result.message).replace(/^the strategy: /, '');
+    const message = result.message.replace(/^the strategy: /, '');
     return { message, line: result.line ?? findRejectedLine(source, message) };
   } finally {
     stop.abort();
