@@ -41,7 +41,7 @@ import {
   type QueuedSubmission,
   shouldRetry,
 } from '../coursework/grader/grading-queue.js';
-import { type Overlay, readOverlay } from '../coursework/grader/overlay.js';
+import { type InstructorOverlay, readOverlay } from '../coursework/grader/overlay.js';
 import { hashGradingInputs, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
@@ -292,7 +292,7 @@ function readGrading(
   }
 }
 
-function loadOverlay(directory: string): Overlay {
+function loadOverlay(directory: string): InstructorOverlay {
   try {
     return readOverlay(directory);
   } catch (error) {

@@ -20,7 +20,7 @@ import {
   UNCHECKED_REQUIREMENTS,
 } from '../conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../conformance/requirement.js';
-import type { Overlay } from './overlay.js';
+import type { InstructorOverlay } from './overlay.js';
 
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
 export interface GradingConfig {
@@ -43,7 +43,7 @@ export interface GradingConfig {
   /** Directory of files to copy over every submission, relative to the grading file. */
   readonly overlayDirectory?: string | undefined;
   /** The contents of `overlayDirectory`, which the caller reads after parsing. */
-  readonly overlay?: Overlay;
+  readonly overlay?: InstructorOverlay;
   /** Commands for individual students. A student's entry replaces `commands` entirely. */
   readonly programs: readonly (CommandOverrides & { readonly student: string })[];
 }

@@ -16,14 +16,14 @@ export const OVERLAY_ARCHIVE = 'overlay.tar.gz';
 const MAX_OVERLAY_BYTES = 8 * 2 ** 20;
 
 /** A snapshot of the instructor's files. Paths are relative to the root of a student's project. */
-export interface Overlay {
+export interface InstructorOverlay {
   readonly files: readonly { readonly path: string; readonly content: Uint8Array; readonly mode: number }[];
   /** The files as a Base64-encoded tar.gz archive. Only paths, modes and contents affect the archive. */
   readonly archive: string;
 }
 
 /** Reads the files in a directory, except `.git`. Throws if the directory is unreadable, empty or too large. */
-export function readOverlay(directory: string): Overlay {
+export function readOverlay(directory: string): InstructorOverlay {
   const entries = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => !path.split('/').includes('.git'))
     .toSorted()
@@ -52,7 +52,7 @@ export function readOverlay(directory: string): Overlay {
  * links. Returns the copy's directory, the project root within it, and a function that deletes the copy.
  * A failure is returned as a problem, so that one submission cannot stop the grading of the class.
  */
-export async function copyWithOverlay(submission: string, { files }: Overlay, scratch: string) {
+export async function copyWithOverlay(submission: string, { files }: InstructorOverlay, scratch: string) {
   const directory = await mkdtemp(join(scratch, 'overlay-'));
   const remove = () => removeDirectory(directory);
   try {
