@@ -11,7 +11,7 @@ const PAUSED_NODE = 'n7';
 
 /** Demonstrates that every member detects a crash, and that a pause is indistinguishable from a crash. */
 export const failureDetectionLesson: Lesson = {
-  id: 'failure',
+  id: 'detection',
   title: 'Detect a failure',
   summary: 'A cluster forms through one seed. Crash one node, pause another, and see what the rest conclude.',
   speed: 0.5,
@@ -34,7 +34,7 @@ warmUp: 0
       isComplete: ({ model }) => hasChanged(model, SEED_NODE, 'crashed'),
     },
     {
-      caption: `The keepalives from ${SEED_NODE} have stopped. After a timeout, its neighbors drop their links to it and tell the others.`,
+      caption: `${SEED_NODE} has crashed, but no node knows that yet. Its neighbors wait for its keepalives, time out, and tell the others.`,
       isComplete: ({ model }) => isNoticedOrRunning(model, SEED_NODE),
     },
     {

@@ -31,7 +31,7 @@ const ICONS: Readonly<Record<string, LucideIcon>> = {
   memory: DatabaseBackup,
   traffic: Gauge,
   liar: VenetianMask,
-  failure: HeartPulse,
+  detection: HeartPulse,
 };
 
 /** Lists the lessons with the user's progress. */

@@ -54,6 +54,10 @@ export function describeAddedNodes(names: readonly string[], neighbors: readonly
   return `${added}. ${listNames(neighbors)} will send the earlier messages.`;
 }
 
+export function describeJoiningNodes(names: readonly string[]): string {
+  return `Added ${listNames(names)}. ${pluralize(names, 'It', 'They')} will join as soon as a seed is reachable.`;
+}
+
 /** Describes whether the running nodes are connected and, if not, how the network is partitioned. */
 export function describeConnectivity(network: TopologyModel): string {
   const [largest, second, ...more] = findComponents(buildAdjacency(network));

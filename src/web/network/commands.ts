@@ -16,6 +16,7 @@ import {
   describeAddedNodes,
   describeDisconnect,
   describeHealResult,
+  describeJoiningNodes,
   describePartitionResult,
   findCutLinks,
   NODE_COMMAND_RESULTS,
@@ -165,7 +166,9 @@ export async function addNodes(session: NetworkSession, count: number, neighbors
     added = (await api.networks.addNodes({ network, nodes })).nodes.map(({ name }) => name);
   };
   await runCommand(session, add, () =>
-    describeAddedNodes(added, [...new Set(nodes.flatMap((node) => node.neighbors))]),
+    model.isSelfOrganizing
+      ? describeJoiningNodes(added)
+      : describeAddedNodes(added, [...new Set(nodes.flatMap((node) => node.neighbors))]),
   );
 }
 
@@ -284,8 +287,13 @@ function isNode(selection: NodeSelection | undefined, name: string): boolean {
 type Sides = readonly [readonly number[], readonly number[]];
 
 /** Splits the nodes into two halves, each of which is connected if the topology allows it. */
-export function splitNodesInHalf({ changes: { states, links } }: TopologyModel): Sides {
+export function splitNodesInHalf({
+  changes: { states, links },
+  isSelfOrganizing,
+}: TopologyModel & { readonly isSelfOrganizing?: boolean }): Sides {
   const present = presentNodes(states);
+  // Each half of a self-organizing cluster reconnects itself, so the current links do not matter.
+  if (isSelfOrganizing === true) return [present.slice(0, present.length / 2), present.slice(present.length / 2)];
   const indexes = new Map(present.map((node, index) => [node, index]));
   const edges = [...links].map(
     (link) => parseLinkKey(link).map((node) => indexes.get(node) as number) as [number, number],

@@ -10,6 +10,7 @@ import { type Lesson, LessonRunner } from '../lessons/lesson-runner.js';
 import { Badge } from '../ui/components.js';
 import { ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { useAnimationFrame, useTitle } from '../ui/hooks.js';
+import { ClusterSummary } from './cluster/member-marks.js';
 import { findCuts, handleLinkClick, handleNodeClick } from './commands.js';
 import type { GraphClickHandlers } from './graph/graph-overlay.js';
 import { GraphView } from './graph/graph-view.js';
@@ -50,6 +51,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
       <div class="card stage">
         {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
         <GraphView session={session} handlers={createClickHandlers(session, runner)} />
+        {session.cluster.isEnabled && <ClusterSummary session={session} />}
         <Legend session={session} />
         {areSidePanelsOpen.value && <Timeline session={session} />}
       </div>
@@ -111,12 +113,18 @@ function createClickHandlers(session: NetworkSession, runner: LessonRunner | und
   const isGuessing = runner?.lesson.historyMs !== undefined;
   const act = (command: Promise<void>): void =>
     void command.catch((error: unknown) => (statusText.value = describeError(error)));
-  return {
+  const handlers: GraphClickHandlers = {
     onNode: (node) =>
       isGuessing ? runner.selectSuspect(model.nodes.nameOf(node)) : act(handleNodeClick(session, node)),
     onLink: (link) => act(handleLinkClick(session, link)),
     describeNodeClick: (node) =>
       isGuessing ? 'Click to guess this node' : NODE_CLICK_HINTS[model.changes.states[node] ?? 'removed'],
     describeLinkClick: (link) => `Click to ${linkAction(link)} this link`,
+  };
+  if (runner === undefined || !session.cluster.isEnabled) return handlers;
+  return {
+    ...handlers,
+    onNode: (node) => selection.selectNode(node === selection.node.value ? undefined : node),
+    describeNodeClick: (node) => `Click to ${node === selection.node.value ? 'hide' : 'show'} its member list`,
   };
 }

@@ -16,6 +16,7 @@ import {
   TextField,
 } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
+import { MembersPanel } from './cluster/members-panel.js';
 import { addNodes, healFaults, partition, publishRumor, splitNodesInHalf } from './commands.js';
 import { describeEvent, type EventListEntry, listEvents } from './event-list.js';
 import { ExplainMissingButton } from './missing-reasons.js';
@@ -31,6 +32,7 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
   return (
     <div class="panels">
       <SelectionPanel session={session} />
+      <MembersPanel session={session} />
       <MessagePanel session={session} />
       <RumorPanel session={session} />
       <FaultPanel session={session} />
@@ -246,7 +248,8 @@ const MAX_NEW_NODES = 100;
 /** Form that adds nodes and links them to random neighbors. */
 function AddNodesForm({ session }: { readonly session: NetworkSession }) {
   const [count, choice] = [useSignal('1'), useSignal('2')];
-  const add = (): Promise<void> => addNodes(session, Number(count.value), Number(choice.value));
+  const { isSelfOrganizing } = session.model;
+  const add = (): Promise<void> => addNodes(session, Number(count.value), isSelfOrganizing ? 0 : Number(choice.value));
   return (
     <CommandForm class="fields" label="Add" onCommand={add}>
       <NumberField
@@ -257,15 +260,17 @@ function AddNodesForm({ session }: { readonly session: NetworkSession }) {
         required
         onValue={(value) => (count.value = value)}
       />
-      <label>
-        Neighbors per node
-        <select value={choice.value} onChange={({ currentTarget }) => (choice.value = currentTarget.value)}>
-          <option value="0">none</option>
-          <option value="1">1 at random</option>
-          <option value="2">2 at random</option>
-          <option value="4">4 at random</option>
-        </select>
-      </label>
+      {!isSelfOrganizing && (
+        <label>
+          Neighbors per node
+          <select value={choice.value} onChange={({ currentTarget }) => (choice.value = currentTarget.value)}>
+            <option value="0">none</option>
+            <option value="1">1 at random</option>
+            <option value="2">2 at random</option>
+            <option value="4">4 at random</option>
+          </select>
+        </label>
+      )}
     </CommandForm>
   );
 }

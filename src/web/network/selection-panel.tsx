@@ -99,7 +99,9 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
         </p>
       )}
       <NodeButtons session={session} node={node} />
-      {state !== 'removed' && <AddLinkForm session={session} node={node} revision={model.changes.graphRevision} />}
+      {state !== 'removed' && !model.isSelfOrganizing && (
+        <AddLinkForm session={session} node={node} revision={model.changes.graphRevision} />
+      )}
     </SelectionCard>
   );
 }
@@ -159,6 +161,8 @@ function SelectedLink({ session, ends }: SelectedLinkProps) {
     <SelectionCard session={session} title={`Link between ${a} and ${b}`} icon={Cable} badge={isLinked && badge}>
       {isLinked ? (
         <LinkCommands session={session} between={[a, b]} cuts={cuts} />
+      ) : model.isSelfOrganizing ? (
+        <p>These nodes are not neighbors at this time. The members of a cluster choose their own links.</p>
       ) : (
         <p>
           This link has been removed.{' '}
@@ -179,6 +183,10 @@ function LinkCommands({
   /** The faults that drop all packets on the link. */
   readonly cuts: readonly Fault[];
 }) {
+  const { isSelfOrganizing } = session.model;
+  const cutHint = isSelfOrganizing
+    ? 'A cut link drops all packets. After a timeout, the nodes give up on it and look for other neighbors.'
+    : 'A cut link drops all packets, but the nodes keep retrying. If you remove the link, they are no longer neighbors.';
   return (
     <>
       <div class="buttons">
@@ -205,16 +213,18 @@ function LinkCommands({
             Heal
           </CommandButton>
         )}
-        <CommandButton
-          title="Remove the link so that the nodes are no longer neighbors"
-          onCommand={() => unlinkNodes(session, ...between)}
-        >
-          Remove
-        </CommandButton>
+        {!isSelfOrganizing && (
+          <CommandButton
+            title="Remove the link so that the nodes are no longer neighbors"
+            onCommand={() => unlinkNodes(session, ...between)}
+          >
+            Remove
+          </CommandButton>
+        )}
       </div>
       <p class="quiet">
         {cuts.length === 0
-          ? 'A cut link drops all packets, but the nodes keep retrying. If you remove the link, they are no longer neighbors.'
+          ? cutHint
           : `Healing ends the ${cuts.map(({ description }) => description).join(' and the ')}.`}
       </p>
       <LinkQualityForm session={session} between={between} />

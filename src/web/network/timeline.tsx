@@ -9,6 +9,7 @@ import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { CommandButton, CommandError, IconButton, Table, useCommand } from '../ui/controls.js';
 import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
+import { TimelineMarks } from './cluster/timeline-marks.js';
 import { adjacentEventTimes } from './event-list.js';
 import type { Playback } from './model/playback.js';
 import { type NetworkSession } from './session.js';
@@ -112,6 +113,7 @@ function Track({ session }: { readonly session: NetworkSession }) {
   const release = (): void => void (frozenSpan.value = undefined);
   return (
     <div class="track">
+      {session.cluster.isEnabled && <TimelineMarks model={session.model} {...span} />}
       <input
         type="range"
         aria-label="Playback position"

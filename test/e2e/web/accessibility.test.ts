@@ -113,6 +113,19 @@ test('the strategy editor passes the axe accessibility checks with results and w
   expect(await violationsOf(page)).toEqual([]);
 });
 
+test('the view of a cluster with a failed member passes the axe accessibility checks', async ({ page, server }) => {
+  const call = (method: string, request = {}) => callApi(server.url, `NetworkService/${method}`, request);
+  await call('CreateNetwork', { name: 'cluster', topology: { nodes: 4 }, join: ['n1'] });
+  await call('AwaitConverged');
+  await call('CrashNodes', { nodes: { names: ['n2'] } });
+  await call('AwaitConverged');
+  await page.goto(`${server.url}#/cluster`);
+  await page.evaluate(AXE);
+  await page.locator('.handles').getByRole('button', { name: /^n3/ }).press('Enter');
+  await page.getByRole('row', { name: /^n2 Failed/ }).waitFor();
+  expect(await violationsOf(page)).toEqual([]);
+});
+
 test('run reports, comparison pages and sweep pages pass the axe accessibility checks', async ({
   page,
   onTestFinished,

@@ -192,7 +192,7 @@ test.for([1, 2, 3, 4])('the lesson on failure detection can be completed with se
   expect(findings()).toEqual(['All 11 nodes have noticed that n1 failed']);
   await driver.answer('It is paused');
   await driver.advanceUntil('What will happen when it resumes?');
-  expect(findings()[0]).toBe('All 10 nodes have marked n7 as failed; it is only paused');
+  expect(findings()[0]).toBe('All 10 nodes have marked n7 (paused) as failed');
   await driver.advance(10_000); // The user takes a while to answer.
   await driver.answer('It stays failed');
   expect(driver.runner.isFinished).toBe(false);

@@ -99,8 +99,8 @@ export function describeAgreement(agreement: Agreement, nameOf: (node: number) =
 function describeDetection({ state, noticed, total, hasLeft }: Detection, name: string): Finding {
   const nodes = countNodes(noticed, total);
   if (state === 'up' || state === 'paused') {
-    const actual = state === 'up' ? 'running' : 'only paused';
-    return { tone: 'warn', text: `${nodes} marked ${name} as ${hasLeft ? 'left' : 'failed'}; it is ${actual}` };
+    const actual = state === 'up' ? 'running' : 'paused';
+    return { tone: 'warn', text: `${nodes} marked ${name} (${actual}) as ${hasLeft ? 'left' : 'failed'}` };
   }
   const tone = noticed < total ? 'warn' : hasLeft ? 'info' : 'bad';
   return { tone, text: `${nodes} noticed that ${name} ${hasLeft ? 'left' : 'failed'}` };

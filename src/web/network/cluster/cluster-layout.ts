@@ -4,14 +4,14 @@
 import { LINK_LENGTH } from '../graph/force-layout.js';
 
 /** Maximum number of nodes on a circle, where no link passes behind a node. Larger clusters fill a disk. */
-const MAX_CIRCLE_NODES = 36;
+export const MAX_CIRCLE_NODES = 36;
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5));
 
 /** Returns the interleaved x and y coordinates of `count` nodes. The first node is at the top or in the center. */
 export function placeClusterNodes(count: number): Float32Array<ArrayBuffer> {
   const positions = new Float32Array(2 * count);
   for (let node = 0; node < count; node++) {
-    // The disk is a sunflower spiral (Vogel, 1979), which gives each node the same area.
+    // The disk is a sunflower spiral, which gives each node the same area.
     const [radius, angle] =
       count <= MAX_CIRCLE_NODES
         ? [Math.max(1, count / (2 * Math.PI)), (2 * Math.PI * node) / count]

@@ -13,12 +13,18 @@ export interface ListedMember extends Listing {
 
 /** Derives the displayed membership from a model. Reading a property subscribes a component to the model. */
 export class ClusterState {
+  /** The replayed time, or undefined in live mode, so that the passage of time alone causes no work. */
+  private readonly replayedTime = computed(() => {
+    const { displayedTopology, changes, now } = this.model;
+    return displayedTopology === changes ? undefined : now;
+  });
   /** A new object for each version of the model, because the current views change in place. */
   private readonly displayed = computed(() => {
-    const { members, changes, displayedTopology, version } = this.model;
+    const { members, changes, version } = this.model;
     void version.value;
-    const views = displayedTopology === changes ? members.views : members.at(this.model.now);
-    return { views, states: displayedTopology.states };
+    const time = this.replayedTime.value;
+    if (time === undefined) return { views: members.views, states: changes.states };
+    return { views: members.at(time), states: changes.at(time).states };
   });
   private readonly described = computed(() => {
     const { model } = this;

@@ -64,7 +64,7 @@ function MemberList({ session, observer }: { readonly session: NetworkSession; r
           <tr key={listed.member}>
             <th scope="row">
               <button type="button" class="plain" onClick={() => selection.selectNode(listed.member)}>
-                <bdi>{model.nodes.nameOf(listed.member)}</bdi>
+                {model.nodes.nameOf(listed.member)}
               </button>
             </th>
             <ListingCells {...listed} />

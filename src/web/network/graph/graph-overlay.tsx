@@ -49,7 +49,9 @@ export function GraphOverlay(props: GraphOverlayProps) {
       ? []
       : [...model.displayedTopology.links];
   const cut = links.length === 0 ? undefined : findCutLinks(model, model.displayedTopology);
-  const sides = chooseLabelSides(renderer, nodes, links, (node) => model.nodes.nameOf(node));
+  const { seeds } = session.cluster;
+  const labelOf = (node: number): string => `${model.nodes.nameOf(node)}${seeds.includes(node) ? ' (seed)' : ''}`;
+  const sides = chooseLabelSides(renderer, nodes, model.isSelfOrganizing ? undefined : links, labelOf);
   return (
     <div
       class="handles"
@@ -60,7 +62,7 @@ export function GraphOverlay(props: GraphOverlayProps) {
     >
       {nodes.map((node) => (
         <OverlayButton key={node} {...props} at={`${node}`} isFirst={node === nodes[0]}>
-          <span class={sides.get(node) ?? 'visually-hidden'}>{model.nodes.nameOf(node)}</span>
+          <span class={sides.get(node) ?? 'visually-hidden'}>{labelOf(node)}</span>
           {session.displayedRumor?.isStoredAt(node) === true && <span class="visually-hidden">has the rumor</span>}
         </OverlayButton>
       ))}
@@ -145,27 +147,32 @@ const LABEL_SIZE_PX = { character: 7, height: 15 };
 /**
  * Chooses on which side of its node each label is drawn. A label must not overlap nodes or other labels, and should
  * cross as few links as possible. Nodes with no room for a label are omitted from the result.
+ *
+ * @param links The links to avoid. If undefined, labels face outward, so that they stay in place while links change.
  */
 function chooseLabelSides(
   renderer: GraphRenderer,
   nodes: readonly number[],
-  links: readonly string[],
+  links: readonly string[] | undefined,
   nameOf: (node: number) => string,
 ): ReadonlyMap<number, keyof typeof SIDES> {
-  const size = nodeSize(renderer.camera);
+  const { camera } = renderer;
+  const size = nodeSize(camera);
   const taken: Area[] = nodes.map((node) => ({ ...renderer.pixelOf(node), width: size, height: size }));
-  const lines = links.map((link) => parseLinkKey(link).map((node) => renderer.pixelOf(node)) as [Point, Point]);
+  const lines = links?.map((link) => parseLinkKey(link).map((node) => renderer.pixelOf(node)) as [Point, Point]);
   const sides = new Map<number, keyof typeof SIDES>();
   for (const node of nodes) {
+    const position = renderer.layout.positionOf(node);
     const { x, y } = renderer.pixelOf(node);
     const [width, height] = [nameOf(node).length * LABEL_SIZE_PX.character, LABEL_SIZE_PX.height];
     const free = Object.entries(SIDES).flatMap(([side, [right, down]]) => {
       const area = { x: x + (right * (size + width + 4)) / 2, y: y + (down * (size + height + 4)) / 2, width, height };
-      return taken.some((other) => overlap(area, other))
-        ? []
-        : { side, area, crossed: lines.filter((line) => crosses(line, area)).length };
+      if (taken.some((other) => overlap(area, other))) return [];
+      const cost = lines?.filter((line) => crosses(line, area)).length ?? -(right * position.x + down * position.y);
+      const outerEdge = camera.toLayoutPosition({ x: area.x + (right * width) / 2, y: area.y });
+      return { side, area, cost: camera.isInViewport(outerEdge) ? cost : Number.MAX_VALUE };
     });
-    const [best] = free.sort((a, b) => a.crossed - b.crossed);
+    const [best] = free.sort((a, b) => a.cost - b.cost);
     if (best === undefined) continue;
     taken.push(best.area);
     sides.set(node, best.side as keyof typeof SIDES);

@@ -2,7 +2,7 @@
 // changed, animates the layout and draws the scene. It also performs hit testing.
 
 import { signal } from '@preact/signals';
-import { placeClusterNodes } from '../cluster/cluster-layout.js';
+import { MAX_CIRCLE_NODES, placeClusterNodes } from '../cluster/cluster-layout.js';
 import { findCutLinks } from '../command-results.js';
 import { faultyLinks, linkKey, parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
@@ -78,6 +78,7 @@ export class GraphRenderer {
       rate: playback.pace,
       theme: this.theme,
       camera: this.camera,
+      hasFaintLinks: model.isSelfOrganizing && model.changes.states.length > MAX_CIRCLE_NODES,
     });
     this.hasDrawn.value = true;
   }

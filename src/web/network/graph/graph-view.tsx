@@ -9,6 +9,7 @@ import { EmptyState, ErrorState, LoadingState } from '../../ui/components.js';
 import { IconButton } from '../../ui/controls.js';
 import { useAnimationFrame } from '../../ui/hooks.js';
 import { asSentence } from '../../ui/text.js';
+import { MemberMarks } from '../cluster/member-marks.js';
 import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
@@ -67,6 +68,7 @@ export function GraphView({ session, handlers }: GraphViewProps) {
       {renderer.value !== undefined && (
         <>
           <GraphOverlay renderer={renderer.value} session={session} handlers={handlers} />
+          {session.cluster.isEnabled && <MemberMarks renderer={renderer.value} session={session} />}
           <Tooltip renderer={renderer.value} session={session} handlers={handlers} pixel={hovered} />
           <div class="zoom segmented" role="group" aria-label="Zoom">
             {ZOOM_BUTTONS.map(({ key, label, Icon }) => (

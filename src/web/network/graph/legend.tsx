@@ -24,22 +24,28 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
   const up = states.filter((state) => state === 'up').length;
   const hasStoppedNodes = states.some((state) => state === 'down' || state === 'paused');
   const isCut = [...faults].map((id) => dropsAllPackets(model.faultsById.get(id)));
+  const hasRumorEntries = displayedRumor !== undefined || !session.cluster.isEnabled;
   return (
     <ul class="legend" aria-label="Legend">
-      <li class="source">Origin</li>
-      <li class="reached">
-        {textComparison.value !== undefined
-          ? 'Original message'
-          : displayedRumor === undefined
-            ? 'Delivered'
-            : `Delivered (${delivered} of ${up})`}
-      </li>
-      <li class="empty">Not yet delivered</li>
-      {model.displayedTopology.links.size <= MAX_TRACED_LINKS && <li class="delivery-path">Delivery path</li>}
+      {model.isSelfOrganizing && <li class="seed">Seed</li>}
+      {hasRumorEntries && (
+        <>
+          <li class="source">Origin</li>
+          <li class="reached">
+            {textComparison.value !== undefined
+              ? 'Original message'
+              : displayedRumor === undefined
+                ? 'Delivered'
+                : `Delivered (${delivered} of ${up})`}
+          </li>
+          <li class="empty">Not yet delivered</li>
+          {model.displayedTopology.links.size <= MAX_TRACED_LINKS && <li class="delivery-path">Delivery path</li>}
+        </>
+      )}
       {textComparison.value !== undefined && <li class="altered">Altered message</li>}
       {PACKET_COLORS.filter((color, index) => index < 2 || model.packets.seenColors.has(color)).map((color) => (
         <li key={color} class={`packet ${color}`}>
-          {PACKET_LABELS[color]}
+          {color === 'status' && session.cluster.isEnabled ? 'Status or membership packet' : PACKET_LABELS[color]}
         </li>
       ))}
       {isCut.includes(true) && (

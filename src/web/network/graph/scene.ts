@@ -68,7 +68,7 @@ export class Scene {
     return [this.links, this.nodes, this.datagrams].every(({ program }) => program.isReady);
   }
 
-  draw(view: { readonly time: number; readonly rate: number; readonly theme: Theme; readonly camera: Camera }): void {
+  draw(view: Pick<Frame, 'time' | 'rate' | 'theme' | 'hasFaintLinks'> & { readonly camera: Camera }): void {
     const { gl } = this;
     const { width, height } = gl.canvas;
     gl.viewport(0, 0, width, height);
@@ -270,7 +270,7 @@ class LinkLayer {
    *
    * @param spacing Distance between adjacent nodes, in pixels.
    */
-  draw({ pixelRatio, theme, setCamera }: Frame, spacing: number): void {
+  draw({ pixelRatio, theme, hasFaintLinks, setCamera }: Frame, spacing: number): void {
     const { gl, program } = this;
     program.use();
     setCamera(program);
@@ -280,7 +280,7 @@ class LinkLayer {
     );
     const crossSize = Math.max(CROSS_SIZE.min, Math.min(CROSS_SIZE.max, spacing * CROSS_SIZE.fraction));
     gl.uniform1f(program.uniform('crossSize'), crossSize * pixelRatio);
-    const opacity = Math.max(MIN_LINK_OPACITY, Math.min(1, (spacing * spacing) / this.count));
+    const opacity = Math.max(MIN_LINK_OPACITY, hasFaintLinks ? 0 : Math.min(1, (spacing * spacing) / this.count));
     const { link, reached, failed, marked } = theme;
     gl.uniform4fv(
       program.uniform('colors'),
@@ -374,6 +374,8 @@ interface Frame {
   /** Number of device pixels per CSS pixel. */
   readonly pixelRatio: number;
   readonly theme: Theme;
+  /** Whether plain links have the minimum opacity, because they cross the whole graph and would hide the nodes. */
+  readonly hasFaintLinks: boolean;
   /** Sets a program's camera and screen size uniforms. */
   readonly setCamera: (program: Program) => void;
 }

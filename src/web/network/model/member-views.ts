@@ -10,7 +10,8 @@ import { MemberChangeReason as Reason } from '../../../gen/web/peerster/v1/node_
 /** The state of a member in one node's list. `unlisted` means that the node has no entry for the member. */
 export type ListedState = 'alive' | 'failed' | 'left' | 'unlisted';
 
-const STATE_AFTER: Readonly<Record<Reason, ListedState>> = {
+/** The state to which each kind of change leads. */
+export const STATE_AFTER: Readonly<Record<Reason, ListedState>> = {
   [Reason.UNSPECIFIED]: 'unlisted',
   [Reason.JOINED]: 'alive',
   [Reason.RECOVERED]: 'alive',
@@ -45,7 +46,7 @@ export class MemberView {
   }
 
   reasonOf(member: number): Reason {
-    return this.reasons[member] ?? Reason.UNSPECIFIED;
+    return (this.reasons[member] as Reason | undefined) ?? Reason.UNSPECIFIED;
   }
 
   stateOf(member: number): ListedState {
