@@ -28,7 +28,7 @@ export const WEB = [
   [
     'restart-without-state-keeps-rumors',
     'network/model/network-model.ts',
-    "if (change === 'restarted-without-state') this.rumors.recordStateLoss(node, at);",
+    'this.rumors.recordStateLoss(node, at);',
     '',
   ],
   [

@@ -46,7 +46,9 @@ interface SelectionCardProps {
 /** Card for the selected node or link. It scrolls into view, because the selection can be made far down the page. */
 function SelectionCard({ session: { selection }, badge, ...card }: SelectionCardProps) {
   const container = useRef<HTMLDivElement>(null);
-  useEffect(() => void container.current?.scrollIntoView({ block: 'nearest' }), []);
+  useEffect(() => {
+    container.current?.scrollIntoView({ block: 'nearest' });
+  }, []);
   const actions = (
     <>
       {badge}
