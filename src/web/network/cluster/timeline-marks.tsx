@@ -27,7 +27,7 @@ export function TimelineMarks({ model, begin, end }: TimelineMarksProps) {
   return (
     <div class="timeline-marks" aria-hidden="true">
       {marked.map((report) => {
-        const { at, lastAt, reason, members } = report;
+        const { at, reason, members } = report;
         const { tone, icon: Icon } = MEMBER_STATES[STATE_AFTER[reason]];
         return (
           <span
@@ -35,7 +35,6 @@ export function TimelineMarks({ model, begin, end }: TimelineMarksProps) {
             data-tone={tone}
             style={{ left: `${(100 * fractionOf(at)).toFixed(1)}%` }}
             title={describeEvent({ kind: 'member', at, report }, model)}
-            onClick={() => model.playback.seek(lastAt)}
           >
             <Icon />
           </span>

@@ -46,7 +46,8 @@ export class MemberView {
   }
 
   reasonOf(member: number): Reason {
-    return (this.reasons[member] as Reason | undefined) ?? Reason.UNSPECIFIED;
+    // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- `set` stores only values of the enum.
+    return this.reasons[member] ?? Reason.UNSPECIFIED;
   }
 
   stateOf(member: number): ListedState {
