@@ -274,15 +274,14 @@ interface SearchPanelProps {
 
 /** Form that searches other nodes for files by keywords in their names. */
 function SearchPanel({ session, rows }: SearchPanelProps) {
-  const text = useSignal('');
-  const search = useSignal<FileSearch | undefined>(undefined);
+  const { search } = session;
+  const text = useSignal(search.peek()?.keywords.join(', ') ?? '');
   const start = (keywords: readonly string[], budget: number): void => {
     if (keywords.length === 0) return;
     search.value?.detach();
     search.value = new FileSearch(session.client, keywords, budget);
     void search.value.run();
   };
-  useEffect(() => () => search.value?.detach(), [search]);
   return (
     <>
       <form

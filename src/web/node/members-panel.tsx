@@ -74,7 +74,7 @@ export function MembersPanel({ status }: { readonly status: NodeStatus }) {
   const found = members.filter((member) =>
     matchesFilter([member.name, member.address, stateOf(member).label, ...tagsOf(member)].join('\n'), filter.value),
   );
-  const search = <SearchField label="Filter members" placeholder="Name, state or tag" text={filter} />;
+  const search = <SearchField label="Filter members" placeholder="Name, state, tag" text={filter} />;
   return (
     <div class="node-split">
       <Card title="Members" icon={Users} actions={search} class="member-table">

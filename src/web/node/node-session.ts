@@ -6,7 +6,7 @@ import type { NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
 import { type Api, listAllLinks, type NodeRef } from '../api/api.js';
 import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
-import { Downloads, Uploads } from './files.js';
+import { Downloads, type FileSearch, Uploads } from './files.js';
 import { type Conversation, Inbox, MessageWatcher } from './messages.js';
 import { type NodeStatus, readStatus } from './status.js';
 
@@ -24,6 +24,8 @@ export class NodeSession {
   readonly downloads: Downloads;
   /** The upload queue. Undefined if the backend does not support file transfers. */
   readonly uploads: Uploads | undefined;
+  /** The latest file search, which continues while the user views another tab. */
+  readonly search = signal<FileSearch | undefined>(undefined);
   readonly names: PeerNames;
   /** Whether the initial messages have loaded. */
   readonly isLoaded = signal(false);
@@ -80,6 +82,7 @@ export class NodeSession {
 
   close(): void {
     this.stop.abort();
+    this.search.value?.detach();
   }
 }
 

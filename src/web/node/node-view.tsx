@@ -2,6 +2,7 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import { Cable, FolderOpen, LayoutDashboard, Terminal, Users } from 'lucide-preact';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
@@ -96,19 +97,29 @@ function Overview({ session, status, tab }: PanelProps & { readonly tab: Signal<
   return (
     <div class="node-overview">
       <MessagesPanel session={session} status={status} />
-      <div class="node-column">
+      <SideColumn label="Other nodes">
         {hasMembers && <MembersSummary status={status} onOpen={() => (tab.value = 'members')} />}
         <PeersSummary session={session} status={status} onOpen={() => (tab.value = 'peers')} />
         {!hasMembers && vector}
-      </div>
-      <div class="node-column">
+      </SideColumn>
+      <SideColumn label="Activity">
         <TrafficCard status={status} />
         {hasMembers && vector}
         <div class="card node-calls">
           <RecentCalls />
         </div>
-      </div>
+      </SideColumn>
     </div>
+  );
+}
+
+function SideColumn({ label, children }: { readonly label: string; readonly children: ComponentChildren }) {
+  return (
+    // The column must be focusable so that keyboard users can scroll it.
+    // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex
+    <section class="node-column" aria-label={label} tabIndex={0}>
+      {children}
+    </section>
   );
 }
 

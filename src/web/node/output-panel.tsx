@@ -1,9 +1,10 @@
 import { useSignal } from '@preact/signals';
 import { Terminal } from 'lucide-preact';
 import type { NodeRef } from '../api/api.js';
-import { Card, EmptyState, LoadingState } from '../ui/components.js';
-import { CommandError, matchesFilter, SearchField } from '../ui/controls.js';
+import { Card, EmptyState, ErrorState, LoadingState } from '../ui/components.js';
+import { matchesFilter, SearchField } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
+import { asSentence } from '../ui/text.js';
 import type { NodeSession } from './node-session.js';
 
 /** Maximum number of output lines to display. */
@@ -32,7 +33,7 @@ export function OutputPanel({
       icon={Terminal}
       actions={<SearchField label="Filter output lines" text={query} />}
     >
-      <CommandError of={{ error }} />
+      {error.value !== '' && <ErrorState title="No output is available">{asSentence(error.value)}</ErrorState>}
       {found === undefined && error.value === '' && <LoadingState />}
       {found?.length === 0 && (
         <EmptyState icon={Terminal} title={query.value === '' ? 'No output yet' : 'No line matches'} />

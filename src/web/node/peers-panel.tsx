@@ -200,16 +200,17 @@ function RouteTable({ session: { names, inbox }, status: { routes }, onChat }: P
       <Table columns={['Destination', 'Next hop', 'Learned from']} more={found.length - MAX_DISPLAYED_ROWS}>
         {found.slice(0, MAX_DISPLAYED_ROWS).map(({ destination, nextHop, rumorId }) => (
           <tr key={destination}>
-            <th scope="row">
+            <td>
               <button
                 type="button"
                 class="plain"
-                title={`Send a message to ${destination}`}
+                aria-label={`Send a message to ${destination}`}
+                title="Send a private message"
                 onClick={() => chatWith(destination)}
               >
                 <bdi>{destination}</bdi>
               </button>
-            </th>
+            </td>
             <td>
               <bdi>{names.nameOf(nextHop)}</bdi>
             </td>

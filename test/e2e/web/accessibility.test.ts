@@ -80,11 +80,13 @@ test('the start page, lesson list, not-found page, network list, network view an
   expect(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)).toBe(true);
 });
 
-test('every tab of the node view passes the axe accessibility checks while a member is down', async ({
-  page,
-  server,
-}) => {
-  await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net', topology: { nodes: 3 }, join: ['n1'] });
+test('the tabs of the node view pass the axe accessibility checks while a member is down', async ({ page, server }) => {
+  await callApi(server.url, 'NetworkService/CreateNetwork', {
+    name: 'net',
+    topology: { nodes: 3 },
+    join: ['n1'],
+    maxOutputLines: 20,
+  });
   const n1 = { 'peerster-network': 'net', 'peerster-node': 'n1' };
   await callApi(server.url, 'NodeService/SendMessage', { data: 'AP8=', topic: 'bytes' }, n1);
   await callApi(server.url, 'NetworkService/AwaitConverged', { network: 'net' });
@@ -93,7 +95,8 @@ test('every tab of the node view passes the axe accessibility checks while a mem
   await page.goto(`${server.url}#/net/n1`);
   await page.evaluate(AXE);
   await page.getByRole('button', { name: 'Show members' }).waitFor();
-  for (const name of ['Overview', 'Members', 'Peers', 'Files', 'Output']) {
+  const tabs = ['Overview', 'Members', 'Peers', 'Files', 'Output'];
+  for (const name of sampleUnlessThorough(tabs, (tab) => tab === 'Overview' || tab === 'Members')) {
     await page.getByRole('tab', { name }).click();
     await page.getByText('Loading…').waitFor({ state: 'detached' });
     expect([name, await violationsOf(page), await findOverflowingElements(page)]).toEqual([name, [], []]);

@@ -110,7 +110,7 @@ inThoroughMode(() =>
     writeFileSync(empty, '');
     await page.getByRole('tab', { name: 'Files' }).click();
     await page.getByLabel('Choose files to share').setInputFiles([empty, poem]);
-    await page.getByText('Upload failed: empty.txt is empty').waitFor();
+    await page.getByText('Upload failed: cannot share empty.txt: the file is empty').waitFor();
     const save = page.getByRole('link', { name: 'Save' });
     await save.waitFor();
 

@@ -38,8 +38,9 @@ test('the web UI offers no controls that a read-only token cannot use', async ({
   });
   const [file, token] = [join(directory.path, 'tokens'), 'r'.repeat(32)];
   writeFileSync(file, `read ${token}\n`, { mode: 0o600 });
-  const { info } = await programs.localNode('-GUIPort=0', `-token-file=${file}`);
-  await page.goto(`${info.webUrl}/?token=${token}`);
+  const flags = ['-UIPort=0', '-GUIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', `-token-file=${file}`];
+  const { webUrl } = await programs.start(['node', ...flags]).ready();
+  await page.goto(`${webUrl}/?token=${token}`);
   await page.getByText('Read-only access').waitFor();
   for (const name of ['Overview', 'Peers', 'Files']) {
     await page.getByRole('tab', { name }).click();
