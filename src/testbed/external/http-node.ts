@@ -267,9 +267,11 @@ function excerpt(text: string): string {
  * Streams the content and delays the end of the stream. Many submissions discard the bytes that they read together with
  * EOF, a bug that the course's own tests do not detect.
  */
-async function* withDelayedEof(content: string): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(content);
-  await setTimeout(UPLOAD_EOF_DELAY_MS);
+function withDelayedEof(content: string): ReadableStream<Uint8Array> {
+  return new ReadableStream({
+    start: (stream) => stream.enqueue(Buffer.from(content)),
+    pull: (stream) => setTimeout(UPLOAD_EOF_DELAY_MS).then(() => stream.close()),
+  });
 }
 
 /** Parses a JSON array of messages. Returns undefined if the response has any other form. */
