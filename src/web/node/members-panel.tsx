@@ -1,29 +1,15 @@
 // The members of a node's cluster: a summary for the overview, and the Members tab with a table and a graph.
 
 import { type Signal, useSignal } from '@preact/signals';
-import { LogOut, SearchX, Users, Waypoints } from 'lucide-preact';
+import { SearchX, Users, Waypoints } from 'lucide-preact';
 import { formatCount, formatNumber } from '../../core/format.js';
-import { type Member, MemberChangeReason, MemberState } from '../../gen/web/peerster/v1/node_pb.js';
+import { type Member, MemberState } from '../../gen/web/peerster/v1/node_pb.js';
 import { Badge, Card, EmptyState, Stat } from '../ui/components.js';
 import { MoreButton, matchesFilter, SearchField, Table } from '../ui/controls.js';
+import { MEMBER_STATES, MemberBadge, REASON_LABELS } from '../ui/member-states.js';
 import { formatAge } from '../ui/text.js';
 import { MemberGraph } from './member-graph.js';
 import { ageOf, type NodeStatus } from './status.js';
-
-const STATES = [
-  { state: MemberState.ALIVE, label: 'Alive', badge: { tone: 'good' } },
-  { state: MemberState.FAILED, label: 'Failed', badge: { tone: 'bad' } },
-  { state: MemberState.LEFT, label: 'Left', badge: { icon: LogOut } },
-] as const;
-
-const REASONS: Readonly<Partial<Record<MemberChangeReason, string>>> = {
-  [MemberChangeReason.JOINED]: 'Joined',
-  [MemberChangeReason.RECOVERED]: 'Became reachable again',
-  [MemberChangeReason.RESTARTED]: 'Restarted',
-  [MemberChangeReason.UNREACHABLE]: 'Crashed or was cut off',
-  [MemberChangeReason.LEFT]: 'Shut down gracefully',
-  [MemberChangeReason.NAME_CONFLICT]: 'Left because its name was in use',
-};
 
 /** Maximum number of members in the summary. */
 const MAX_SUMMARY_MEMBERS = 5;
@@ -39,9 +25,9 @@ export function MembersSummary({ status, onOpen }: { readonly status: NodeStatus
   return (
     <Card title="Members" icon={Users} actions={open}>
       <dl class="stats member-counts">
-        {STATES.map(({ state, label }) => (
-          <Stat key={state} label={label}>
-            {formatNumber(members.filter((member) => member.state === state).length)}
+        {(['alive', 'failed', 'left'] as const).map((state) => (
+          <Stat key={state} label={MEMBER_STATES[state].label}>
+            {formatNumber(members.filter((member) => stateOf(member) === state).length)}
           </Stat>
         ))}
       </dl>
@@ -51,7 +37,7 @@ export function MembersSummary({ status, onOpen }: { readonly status: NodeStatus
             <span>
               <bdi>{member.name}</bdi> {member.local && <span class="node-note">this node</span>}
             </span>
-            <StateBadge member={member} />
+            <MemberBadge state={stateOf(member)} />
             {member.state !== MemberState.ALIVE && <span class="node-note">{describeChange(member, status)}</span>}
           </li>
         ))}
@@ -72,7 +58,7 @@ export function MembersPanel({ status }: { readonly status: NodeStatus }) {
     selectedName.value === undefined ? local : name === selectedName.value,
   );
   const found = members.filter((member) =>
-    matchesFilter([member.name, member.address, stateOf(member).label, ...tagsOf(member)].join('\n'), filter.value),
+    matchesFilter([member.name, member.address, stateOf(member), ...tagsOf(member)].join('\n'), filter.value),
   );
   const search = <SearchField label="Filter members" placeholder="Name, state, tag" text={filter} />;
   return (
@@ -101,7 +87,7 @@ export function MembersPanel({ status }: { readonly status: NodeStatus }) {
             {describeLinks(selected)}
           </p>
         )}
-        <p class="node-note">Select a member to highlight its links. This is the view of this node.</p>
+        <p class="node-note">Select a member to highlight its links. The graph shows the links as seen by this node.</p>
       </Card>
     </div>
   );
@@ -124,7 +110,7 @@ function MemberRow({ member, status, selectedName }: MemberRowProps) {
         <span class="node-note">{[address !== name && address, local && 'this node'].filter(Boolean).join(' · ')}</span>
       </th>
       <td>
-        <StateBadge member={member} />
+        <MemberBadge state={stateOf(member)} />
       </td>
       <td>{describeChange(member, status)}</td>
       <td>
@@ -138,13 +124,8 @@ function MemberRow({ member, status, selectedName }: MemberRowProps) {
   );
 }
 
-function StateBadge({ member }: { readonly member: Member }) {
-  const { label, badge } = stateOf(member);
-  return <Badge {...badge}>{label}</Badge>;
-}
-
-function stateOf(member: Member): (typeof STATES)[number] {
-  return STATES.find(({ state }) => state === member.state) ?? STATES[0];
+function stateOf({ state }: Member): 'alive' | 'failed' | 'left' {
+  return state === MemberState.FAILED ? 'failed' : state === MemberState.LEFT ? 'left' : 'alive';
 }
 
 function tagsOf({ tags }: Member): string[] {
@@ -154,7 +135,7 @@ function tagsOf({ tags }: Member): string[] {
 }
 
 function describeChange({ reason, changeTime }: Member, { info }: NodeStatus): string {
-  return `${REASONS[reason] ?? 'Changed'} ${formatAge(ageOf(changeTime, info))}`;
+  return `${REASON_LABELS[reason]} ${formatAge(ageOf(changeTime, info))}`;
 }
 
 function describeLinks({ neighbors }: Member): string {

@@ -25,7 +25,7 @@ test('the network view shows a cluster forming and detecting a crash, and replay
   await callApi(server.url, 'NetworkService/AwaitConverged', {});
   await panel.getByText('All 11 nodes have noticed that n1 failed').waitFor();
   await select(/^n5/);
-  await panel.getByRole('row', { name: /^n1 Failed Unreachable/ }).waitFor();
+  await panel.getByRole('row', { name: /^n1 Failed Crashed or was cut off/ }).waitFor();
   expect(await page.locator('.member-marks [data-tone=bad]').count()).toBe(1);
   expect(await page.getByRole('button', { name: 'Add link' }).count()).toBe(0);
   await page.getByRole('button', { name: /11 nodes marked n1 as failed/ }).waitFor();

@@ -1,7 +1,6 @@
 // Compares the member lists of the running nodes with the actual node states, and describes the result.
 
 import { MemberChangeReason as Reason } from '../../../gen/web/peerster/v1/node_pb.js';
-
 import type { NodeLifecycleState } from '../model/changes.js';
 import type { MemberViews } from '../model/member-views.js';
 import type { NetworkModel } from '../model/network-model.js';

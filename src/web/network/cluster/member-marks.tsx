@@ -4,10 +4,11 @@
 import { useRef } from 'preact/hooks';
 import { Badge } from '../../ui/components.js';
 import { useAnimationFrame, useSampled } from '../../ui/hooks.js';
+import { MEMBER_STATES, MemberBadge } from '../../ui/member-states.js';
 import { ChangeDetector, type GraphRenderer } from '../graph/graph-renderer.js';
 import { nodeSize } from '../graph/scene.js';
+import type { ListedState } from '../model/member-views.js';
 import type { NetworkSession } from '../session.js';
-import { MEMBER_STATES } from './member-states.js';
 
 /** Maximum number of icons. If there are more members, the icons of the members that are alive are omitted first. */
 const MAX_MARKS = 100;
@@ -64,13 +65,9 @@ export function ClusterSummary({ session: { cluster, selection, model } }: { rea
       {observer !== undefined && members !== undefined && (
         <p>
           As seen by <bdi>{model.nodes.nameOf(observer)}</bdi>:
-          {Object.entries(MEMBER_STATES).map(([listed, { label, tone, icon }]) => {
+          {(Object.keys(MEMBER_STATES) as ListedState[]).map((listed) => {
             const count = members.filter(({ state }) => state === listed).length;
-            return count === 0 ? null : (
-              <Badge key={listed} tone={tone} icon={icon}>
-                {count} {label.toLowerCase()}
-              </Badge>
-            );
+            return count === 0 ? null : <MemberBadge key={listed} state={listed} count={count} />;
           })}
         </p>
       )}

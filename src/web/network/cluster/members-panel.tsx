@@ -4,12 +4,12 @@ import { useSignal } from '@preact/signals';
 import { Users } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { describeError } from '../../api/api.js';
-import { Badge, Callout, Card } from '../../ui/components.js';
+import { Callout, Card } from '../../ui/components.js';
 import { MoreButton, Table } from '../../ui/controls.js';
+import { MEMBER_STATES, MemberBadge, REASON_LABELS } from '../../ui/member-states.js';
 import { formatTime } from '../../ui/text.js';
 import type { NetworkSession } from '../session.js';
 import type { ListedMember } from './cluster-state.js';
-import { MEMBER_STATES, REASON_LABELS } from './member-states.js';
 
 /** Number of findings and of members that are listed initially and added by each click on "Show more". */
 const PAGE_SIZE = { findings: 3, members: 20 };
@@ -78,13 +78,10 @@ function MemberList({ session, observer }: { readonly session: NetworkSession; r
 }
 
 function ListingCells({ state, reason, at }: ListedMember) {
-  const { label, tone, icon } = MEMBER_STATES[state];
   return (
     <>
       <td>
-        <Badge tone={tone} icon={icon}>
-          {label}
-        </Badge>
+        <MemberBadge state={state} />
       </td>
       <td>{REASON_LABELS[reason]}</td>
       <td class="numeric">{state === 'unlisted' || Number.isNaN(at) ? '–' : formatTime(at)}</td>

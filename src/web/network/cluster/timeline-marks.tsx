@@ -1,9 +1,9 @@
 // Marks on the timeline for the times at which members joined, failed, left or recovered.
 
+import { MEMBER_STATES } from '../../ui/member-states.js';
 import { describeEvent } from '../event-list.js';
 import { STATE_AFTER } from '../model/member-views.js';
 import type { NetworkModel } from '../model/network-model.js';
-import { MEMBER_STATES } from './member-states.js';
 
 /** Minimum distance between marks, as a fraction of the timeline. A report closer to the previous mark has none. */
 const MIN_DISTANCE = 0.025;
