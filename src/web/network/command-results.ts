@@ -2,7 +2,7 @@
 // and partitions are computed by breadth-first search over the running nodes and working links.
 
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { listNames } from './event-list.js';
+import { listNames } from '../ui/text.js';
 import { faultyLinks, parseLinkKey, type TopologySnapshot } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 

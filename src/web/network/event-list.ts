@@ -4,7 +4,7 @@
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import { MemberChangeReason } from '../../gen/web/peerster/v1/node_pb.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
-import { truncate } from '../ui/text.js';
+import { listNames, truncate } from '../ui/text.js';
 import type { NodeChange, TopologyChange } from './model/changes.js';
 import type { MemberReport } from './model/member-views.js';
 import type { NetworkModel } from './model/network-model.js';
@@ -136,12 +136,4 @@ function describeChanges(
   const faults = changes.flatMap((change) => (change.kind === 'fault' ? [faultsById.get(change.id)] : []));
   const descriptions = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.description}`));
   return `${formatNames(descriptions, 3)} ${first.isActive ? 'started' : 'ended'}`;
-}
-
-/** Formats names for use in a sentence, for example `n1, n2 and n3` or `n1, n2, n3 and 4 more`. */
-export function listNames(names: readonly string[], maxListed = 5): string {
-  const [last, ...before] = names.toReversed();
-  if (last === undefined) return 'no nodes';
-  if (names.length > maxListed + 1) return formatNames(names, maxListed);
-  return before.length === 0 ? last : `${before.toReversed().join(', ')} and ${last}`;
 }

@@ -241,7 +241,7 @@ async function setSpeed({ api, name, model }: NetworkSession, speed: number): Pr
 }
 
 /** Pauses an emulated network, advances its clock by `ms` milliseconds and animates the step. */
-export async function advanceVirtualTime(session: NetworkSession, ms: number): Promise<void> {
+async function advanceVirtualTime(session: NetworkSession, ms: number): Promise<void> {
   const { api, name, model } = session;
   if (model.info.value?.speed !== 0) await setSpeed(session, 0);
   model.playback.goLive();

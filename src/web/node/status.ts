@@ -17,7 +17,7 @@ import {
   type Route,
   type VersionVectorEntry,
 } from '../../gen/web/peerster/v1/node_pb.js';
-import { asSentence, formatAge, formatDuration, formatMessageId } from '../ui/text.js';
+import { asSentence, formatAge, formatDuration, formatMessageId, listNames } from '../ui/text.js';
 
 /** A snapshot of a node. */
 export interface NodeStatus {
@@ -117,6 +117,9 @@ export interface Warning {
   readonly tab?: 'members' | 'peers';
 }
 
+/** Number of names to which a long list in a warning is abbreviated. */
+const MAX_LISTED_NAMES = 3;
+
 /** Title and advice for each drop reason that indicates a configuration error. */
 const MISMATCHES = [
   ['wrong-key', 'Wrong cluster key.', 'has a different key. Give both nodes the same -cluster-key.'],
@@ -167,7 +170,7 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
   if (signing !== undefined && signing.forkedOrigins.length > 0)
     warnings.push({
       tone: 'warn',
-      title: `Conflicting messages from ${listNames(signing.forkedOrigins)}.`,
+      title: `Conflicting messages from ${listNames(signing.forkedOrigins, MAX_LISTED_NAMES)}.`,
       advice: 'Two different messages were signed with the same ID. Check whether two nodes share a name and a key.',
     });
   return warnings;
@@ -187,7 +190,10 @@ function findUnreachable({ info, members, peers }: NodeStatus): Warning[] {
     const advice = "This node is probably cut off from the cluster. Check this machine's network and firewall.";
     return [{ tone: 'bad', title: 'No other member is reachable.', advice, tab: 'members' }];
   }
-  const names = listNames(failed.map(({ name }) => name));
+  const names = listNames(
+    failed.map(({ name }) => name),
+    MAX_LISTED_NAMES,
+  );
   const [title, advice] =
     failed.length === 1
       ? [
@@ -211,13 +217,4 @@ function hasRecentDrops(samples: readonly Sample[], reason: string): boolean {
   const start = newest.uptime - RECENT_DROP_MS;
   const baseline = start < 0 ? undefined : (samples.findLast(({ uptime }) => uptime <= start) ?? samples[0]);
   return (newest.drops.get(reason) ?? 0) > (baseline?.drops.get(reason) ?? 0);
-}
-
-/** Maximum number of names in a warning. */
-const MAX_LISTED_NAMES = 3;
-
-function listNames(names: readonly string[]): string {
-  const others = names.length - MAX_LISTED_NAMES;
-  const listed = others > 0 ? [...names.slice(0, MAX_LISTED_NAMES), formatCount(others, 'other')] : names;
-  return new Intl.ListFormat('en').format(listed);
 }

@@ -1,10 +1,11 @@
-// Text formatting for the web UI: times, truncation, and escaping of invisible characters in untrusted text.
+// Text formatting for the web UI: times, names, truncation, and escaping of invisible characters in untrusted text.
 
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
 import { formatCount } from '../../core/format.js';
 import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 import { toNetworkTime, VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
+import { formatNames } from '../../testbed/scenario/node-patterns.js';
 
 /** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {
@@ -46,6 +47,14 @@ export function formatAge(ms: number): string {
 /** Formats the ID of a message as the command line does, for example as `n1:3`. */
 export function formatMessageId(origin: string, id: number): string {
   return `${origin}:${id}`;
+}
+
+/** Formats names for use in a sentence, for example `n1, n2 and n3` or `n1, n2, n3 and 4 more`. */
+export function listNames(names: readonly string[], maxListed = 5): string {
+  const [last, ...before] = names.toReversed();
+  if (last === undefined) return 'no nodes';
+  if (names.length > maxListed + 1) return formatNames(names, maxListed);
+  return before.length === 0 ? last : `${before.toReversed().join(', ')} and ${last}`;
 }
 
 function isVirtual(date: Date): boolean {

@@ -56,7 +56,7 @@ test('findWarnings names failed members, unless the node itself is cut off', () 
   const withAlive = (aliveCount: number) =>
     titles({ ...poll(1, { membership: { joined: true, aliveCount } }), members });
   expect([withAlive(9), withAlive(1)]).toEqual([
-    ['a, b, c, and 2 others have failed.'],
+    ['a, b, c and 2 more have failed.'],
     ['No other member is reachable.'],
   ]);
 });

@@ -36,7 +36,7 @@ type TreePoint = HierarchyPointNode<Infection>;
  *
  * @throws Error if the deliveries do not form a tree.
  */
-export function layOutInfectionTree(infections: readonly Infection[], radius: number): TreePoint {
+function layOutInfectionTree(infections: readonly Infection[], radius: number): TreePoint {
   const root = stratify<Infection>()
     .id(({ node }) => node)
     .parentId(({ from }) => from)([...infections]);
@@ -99,7 +99,7 @@ function renderRings(hops: number, radius: number): string {
 }
 
 /** Returns the SVG path data of each tree edge. An edge is a Bézier curve that meets both rings at right angles. */
-export function linkPaths(links: readonly HierarchyPointLink<Infection>[]): string[] {
+function linkPaths(links: readonly HierarchyPointLink<Infection>[]): string[] {
   return links.map(({ source, target }) => {
     const middle = (source.y + target.y) / 2;
     const bend = `${pointAt(source.x, middle)},${pointAt(target.x, middle)}`;

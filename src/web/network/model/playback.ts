@@ -19,7 +19,7 @@ const DRIFT_CORRECTION_MS = 1_000;
 const STEP_ANIMATION_MS = 1_500;
 
 /** Available replay speeds, as ratios of network time to real time. */
-export const REPLAY_RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
+const REPLAY_RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
 /** Target duration of a slow-motion replay, in milliseconds of real time. */
 const REPLAY_DURATION_MS = 5_000;
 
