@@ -51,8 +51,10 @@ const SCALES = {
   'text-xl': '1.25rem',
   'text-2xl': '1.5rem',
   ...Object.fromEntries([1, 2, 3, 4, 5, 6, 8, 12].map((step) => [`space-${step}`, `${step / 4}rem`])),
+  'radius-sm': '3px',
   radius: '6px',
   'radius-lg': '10px',
+  backdrop: '#0f131866',
   shadow: '0 1px 2px #0f13180d',
   'shadow-lg': '0 4px 16px #0f131824',
 };
