@@ -103,6 +103,14 @@ test('the tabs of the node view pass the axe accessibility checks while a member
   }
 });
 
+test('the lesson on failure detection passes the axe accessibility checks', async ({ page, server }) => {
+  await page.goto(`${server.url}#lessons`);
+  await page.evaluate(AXE);
+  await page.locator('.lesson-list').getByRole('link', { name: 'Detect a failure' }).click();
+  await page.locator('.answers button').first().waitFor();
+  expect(await violationsOf(page)).toEqual([]);
+});
+
 test('the strategy editor passes the axe accessibility checks with results and with an error', async ({
   page,
   server,
