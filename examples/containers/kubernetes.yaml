@@ -47,7 +47,8 @@ spec:
           livenessProbe: { httpGet: { path: /livez, port: metrics }, initialDelaySeconds: 10 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 2 }
           resources: { requests: { cpu: 20m, memory: 64Mi }, limits: { memory: 512Mi } }
-          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          securityContext:
+            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts:
             - { name: data, mountPath: /data }
             # Do not use subPath, which would hide updates of the Secret from the node.

@@ -316,7 +316,7 @@ describe('external program lifecycle and failures', () => {
   test('a program is stopped when it exceeds the output limit or the memory limit', requires('linux'), async () => {
     const output = { ...DEFAULT_PROGRAM_LIMITS, output: 100_000 };
     expect(await startupErrorOf(shellProgram('exec yes noise', { limits: output }))).toMatch(
-      /exceeded the output limit of 100000 bytes.*\n {2}noise/,
+      /exceeded the output limit of 100000 bytes.*\n {2}\[… lines omitted …]\n {2}noise/,
     );
     const memory = { ...DEFAULT_PROGRAM_LIMITS, memory: 150_000_000 };
     const node =

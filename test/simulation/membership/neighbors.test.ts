@@ -8,7 +8,7 @@ function testCluster(
   options: Omit<ClusterOptions, 'seed'>,
   run: (cluster: EmulatedCluster) => void | Promise<void>,
 ): void {
-  test(`${behavior}`, async () => {
+  test.each([behavior])('%s', async () => {
     for (const seed of seeds(2)) {
       const cluster = new EmulatedCluster({ ...options, seed });
       await run(cluster);
