@@ -305,7 +305,7 @@ export function meanCoverageCurve(runs: Reports, end?: number): CoverageCurve {
   return runs.length === 1 ? curve : { ...curve, low: [0, ...p10], high: [0, ...p90] };
 }
 
-function trafficSection({ runs, summary }: StrategyRuns): Section {
+function trafficSection({ runs, summary, scenario }: StrategyRuns): Section {
   const traffic = trafficPerDelivery(runs);
   const rows = traffic.map(({ kind, ...amounts }) => [
     kind,
@@ -317,10 +317,10 @@ function trafficSection({ runs, summary }: StrategyRuns): Section {
     .map(({ kind, packets }) => ({ name: kind, value: packets }));
   const { redundancy } = summary.metrics;
   const heading = redundancy === undefined ? 'Packets sent' : 'Packets per delivery';
-  const caption =
-    redundancy === undefined
-      ? 'Nothing was delivered.'
-      : `Rumors per delivery: ${formatMedian(runs, 'rumorsPerDelivery')} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatMedian(runs, 'redundancy')}.`;
+  const efficiency = publishesFiles(scenario)
+    ? 'Each completed download counts as one delivery.'
+    : `Rumors per delivery: ${formatMedian(runs, 'rumorsPerDelivery')} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatMedian(runs, 'redundancy')}.`;
+  const caption = redundancy === undefined ? 'Nothing was delivered.' : efficiency;
   const table = htmlTable(['kind', 'packets', 'bytes', 'bytes with headers'], rows);
   return {
     heading,
