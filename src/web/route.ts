@@ -1,6 +1,7 @@
 // Client-side routing based on the URL fragment, and tracking of tab visibility.
 
 import { signal } from '@preact/signals';
+import type { NodeRef } from './api/api.js';
 
 /** The parsed URL fragment, which determines the current view. */
 export interface PageRoute {
@@ -37,6 +38,11 @@ export function trackBrowserState(): void {
 /** Returns the URL fragment for a network or one of its nodes. */
 export function linkTo(network: string, node?: string): string {
   return `#/${[network, node].flatMap((name) => (name === undefined ? [] : encodeURIComponent(name))).join('/')}`;
+}
+
+/** Returns the URL fragment for a tab of a node's dashboard. `name` is undefined for a standalone node. */
+export function linkToTab(name: NodeRef | undefined, tab: string): string {
+  return name === undefined ? `#${tab}` : `${linkTo(name.network, name.node)}/${tab}`;
 }
 
 /** Parses a URL fragment. Malformed percent-encoding is kept as is instead of causing an error. */

@@ -1,6 +1,6 @@
 // The dashboard of a single node, which is either a standalone node or a node in a network.
 
-import { type Signal, useSignal } from '@preact/signals';
+import { type Signal, signal } from '@preact/signals';
 import { Cable, FolderOpen, LayoutDashboard, Terminal, Users } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
@@ -8,6 +8,7 @@ import { formatNumber } from '../../core/format.js';
 import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, listAllNodes, type NodeRef } from '../api/api.js';
 import { RecentCalls } from '../calls/calls.js';
+import { linkToTab } from '../route.js';
 import { Badge, Callout, ErrorState, FlagText, type Tab, Tabs } from '../ui/components.js';
 import { CommandButton, ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { usePoll, useTitle } from '../ui/hooks.js';
@@ -25,16 +26,17 @@ import { TrafficCard, VersionVectorCard } from './traffic-panel.js';
 /** Polling interval for the node's status, in milliseconds. */
 const POLL_INTERVAL_MS = 2_000;
 
-type TabId = 'overview' | 'members' | 'peers' | 'files' | 'output';
+const TAB_IDS = ['overview', 'members', 'peers', 'files', 'output'] as const;
+type TabId = (typeof TAB_IDS)[number];
 
 /** Displays a node's health, messages, members, peers, files and output. `name` is undefined for a standalone node. */
 export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeRef | undefined }) {
   const session = useMemo(() => new NodeSession(api, name), [api, name?.network, name?.node]);
   useEffect(() => () => session.close(), [session]);
   const { watcher, names } = session;
-  const error = usePoll((signal) => session.refresh(signal), POLL_INTERVAL_MS, session).error.value;
+  const error = usePoll((stop) => session.refresh(stop), POLL_INTERVAL_MS, session).error.value;
   const status = session.status.value;
-  const tab = useSignal<TabId>('overview');
+  const tab = useTabInUrl(session);
   useUnreadTitle(session, status?.info.name);
   const hasNetworks = name !== undefined;
   const { kind } = watcher.state.value;
@@ -52,10 +54,13 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
   const warnings = kind === 'live' ? findWarnings(status, (address) => names.nameOf(address)) : [];
   if (kind === 'live' && error !== '')
     warnings.push({ tone: 'warn', title: 'This page is out of date.', advice: asSentence(error) });
+  const tabs = listTabs({ session, status });
+  // The URL may name a tab that this node does not have.
+  if (!tabs.some(({ id }) => id === tab.value)) return <Redirect to={linkToTab(name, 'overview')} />;
   return (
     <div class="node">
       <NodeHeader session={session} status={status} warnings={warnings} />
-      <Tabs label="Node" tabs={listTabs({ session, status })} selected={tab}>
+      <Tabs label="Node" tabs={tabs} selected={tab}>
         <div class="node-warnings">
           <ConnectionBanner of={watcher} hasNetworks={hasNetworks} />
           {restart}
@@ -73,6 +78,29 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
       </Tabs>
     </div>
   );
+}
+
+/** Returns the selected tab. It is stored in the URL so that it survives a reload and follows the browser's history. */
+function useTabInUrl({ name }: NodeSession): Signal<TabId> {
+  const readTab = (): TabId => TAB_IDS.find((id) => linkToTab(name, id) === location.hash) ?? 'overview';
+  const tab = useMemo(() => signal(readTab()), [name]);
+  useEffect(() => {
+    const onHashChange = (): void => void (tab.value = readTab());
+    addEventListener('hashchange', onHashChange);
+    const unsubscribe = tab.subscribe((id) => {
+      if (id !== readTab()) history.pushState(null, '', linkToTab(name, id));
+    });
+    return () => {
+      removeEventListener('hashchange', onHashChange);
+      unsubscribe();
+    };
+  }, [tab]);
+  return tab;
+}
+
+function Redirect({ to }: { readonly to: string }) {
+  useEffect(() => location.replace(to), [to]);
+  return null;
 }
 
 function listTabs({ session, status: { info, members, peers } }: PanelProps): Tab<TabId>[] {
@@ -151,7 +179,7 @@ const STATE_POLL_INTERVAL_MS = 2_000;
 /** Buttons that resume a paused node or restart a crashed node. Displayed when a node in a network stops responding. */
 function RestartButtons({ api, name: { network, node } }: { readonly api: Api; readonly name: NodeRef }) {
   const { response } = usePoll(
-    (signal) => listAllNodes(api, network, signal),
+    (stop) => listAllNodes(api, network, stop),
     STATE_POLL_INTERVAL_MS,
     `${network}/${node}`,
   );

@@ -95,6 +95,23 @@ test('the node view of a cluster member explains a failed member and filters by 
   await expect.poll(texts).toEqual(['first', 'second']);
 });
 
+test('the node view keeps its tab in the URL and falls back to the overview if the node lacks that tab', async ({
+  server: { url },
+  page,
+}) => {
+  await createPair(url);
+  const expectTab = (name: string) => page.getByRole('tab', { name, selected: true }).waitFor();
+  await page.goto(`${url}#/pair/n1/members`);
+  await expectTab('Overview');
+  await page.getByRole('tab', { name: 'Peers' }).click();
+  await page.keyboard.press('ArrowRight');
+  expect(new URL(page.url()).hash).toBe('#/pair/n1/files');
+  await page.goBack();
+  await expectTab('Peers');
+  await page.reload();
+  await expectTab('Peers');
+});
+
 // playground.test.ts also covers file uploads and downloads.
 inThoroughMode(() =>
   test('a user can share a file on one node, then search for, download and save it on another node', async ({
