@@ -7,7 +7,14 @@ import { COLORS } from '../../src/testbed/report/tokens.js';
 import { splitLinks } from '../../src/web/node/messages-panel.js';
 import { linkTo, parseRoute } from '../../src/web/route.js';
 import { storedSignal } from '../../src/web/ui/browser.js';
-import { escapeInvisible, formatAge, formatTime, formatTimestamp, truncate } from '../../src/web/ui/text.js';
+import {
+  escapeInvisible,
+  formatAge,
+  formatMessageId,
+  formatTime,
+  formatTimestamp,
+  truncate,
+} from '../../src/web/ui/text.js';
 import { stubStorage } from './stub-storage.js';
 
 function links(text: string): readonly string[] {
@@ -135,6 +142,10 @@ describe('routing', () => {
         { ...NONE, network: 'net', node: name },
       ]);
   });
+});
+
+test('formatMessageId truncates a long origin but keeps the ID', () => {
+  expect([formatMessageId('n1', 3), formatMessageId('w'.repeat(255), 3)]).toEqual(['n1:3', `${'w'.repeat(32)}…:3`]);
 });
 
 /** Pairs of text and background colors. */

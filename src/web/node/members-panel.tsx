@@ -7,7 +7,7 @@ import { type Member, MemberState } from '../../gen/web/peerster/v1/node_pb.js';
 import { Badge, Card, EmptyState, Stat } from '../ui/components.js';
 import { MoreButton, matchesFilter, SearchField, Table } from '../ui/controls.js';
 import { MEMBER_STATES, MemberBadge, REASON_LABELS } from '../ui/member-states.js';
-import { formatAge } from '../ui/text.js';
+import { formatAge, shortenName } from '../ui/text.js';
 import { MemberGraph } from './member-graph.js';
 import { ageOf, type NodeStatus } from './status.js';
 
@@ -35,7 +35,8 @@ export function MembersSummary({ status, onOpen }: { readonly status: NodeStatus
         {members.slice(0, MAX_SUMMARY_MEMBERS).map((member) => (
           <li key={member.name}>
             <span>
-              <bdi>{member.name}</bdi> {member.local && <span class="node-note">this node</span>}
+              <bdi title={member.name}>{shortenName(member.name)}</bdi>{' '}
+              {member.local && <span class="node-note">this node</span>}
             </span>
             <MemberBadge state={stateOf(member)} />
             {member.state !== MemberState.ALIVE && <span class="node-note">{describeChange(member, status)}</span>}

@@ -13,7 +13,7 @@ import {
   Table,
   TextField,
 } from '../ui/controls.js';
-import { formatAge, formatMessageId } from '../ui/text.js';
+import { formatAge, formatMessageId, shortenName } from '../ui/text.js';
 import { isVirtualAddress, type NodeSession, type PanelProps } from './node-session.js';
 import { ageOf, compareNames } from './status.js';
 
@@ -47,7 +47,7 @@ export function PeersSummary({ session, status: { peers }, onOpen }: PanelProps 
         <ul class="node-items">
           {listed.map((peer) => (
             <li key={peer.address}>
-              <bdi>{session.names.nameOf(peer.address)}</bdi>
+              <bdi>{shortenName(session.names.nameOf(peer.address))}</bdi>
               <Reachability peer={peer} />
             </li>
           ))}

@@ -6,7 +6,7 @@ import { formatCount, formatNumber } from '../../core/format.js';
 import { createScale } from '../ui/chart.js';
 import { Badge, Card } from '../ui/components.js';
 import { matchesFilter, SearchField, Table } from '../ui/controls.js';
-import { formatDuration, formatMessageId } from '../ui/text.js';
+import { formatDuration, formatMessageId, shortenName } from '../ui/text.js';
 import { isVirtualAddress } from './node-session.js';
 import { type Counter, compareNames, type NodeStatus, ratesOf, type Sample } from './status.js';
 
@@ -90,7 +90,8 @@ export function VersionVectorCard({ status: { vector, info } }: { readonly statu
           {found.slice(0, MAX_DISPLAYED_ORIGINS).map(({ origin, lastId }) => (
             <tr key={origin}>
               <th scope="row">
-                <bdi>{origin}</bdi> {stalled.has(origin) && <Badge tone="warn">Stuck</Badge>}
+                <bdi title={origin}>{shortenName(origin)}</bdi>{' '}
+                {stalled.has(origin) && <Badge tone="warn">Stuck</Badge>}
               </th>
               <td>{lastId === 0 ? 'None' : <code>{formatMessageId(origin, lastId)}</code>}</td>
             </tr>

@@ -44,9 +44,17 @@ export function formatAge(ms: number): string {
   return ms < 1_000 ? 'just now' : `${formatDuration(ms)} ago`;
 }
 
-/** Formats the ID of a message as the command line does, for example as `n1:3`. */
+/** Maximum number of characters of a name in message IDs, graph labels and summaries. */
+const MAX_SHORT_NAME_LENGTH = 32;
+
+/** Truncates a node name for a place with little room. A name can have up to 255 bytes. */
+export function shortenName(name: string): string {
+  return truncate(name, MAX_SHORT_NAME_LENGTH);
+}
+
+/** Formats the ID of a message as the command line does, for example as `n1:3`. A long origin is truncated. */
 export function formatMessageId(origin: string, id: number): string {
-  return `${origin}:${id}`;
+  return `${shortenName(origin)}:${id}`;
 }
 
 /** Formats names for use in a sentence, for example `n1, n2 and n3` or `n1, n2, n3 and 4 more`. */

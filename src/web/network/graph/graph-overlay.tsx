@@ -4,6 +4,7 @@
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { useAnimationFrame, useSampled } from '../../ui/hooks.js';
+import { shortenName } from '../../ui/text.js';
 import { findCutLinks } from '../command-results.js';
 import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
@@ -50,7 +51,8 @@ export function GraphOverlay(props: GraphOverlayProps) {
       : [...model.displayedTopology.links];
   const cut = links.length === 0 ? undefined : findCutLinks(model, model.displayedTopology);
   const { seeds } = session.cluster;
-  const labelOf = (node: number): string => `${model.nodes.nameOf(node)}${seeds.includes(node) ? ' (seed)' : ''}`;
+  const labelOf = (node: number): string =>
+    `${shortenName(model.nodes.nameOf(node))}${seeds.includes(node) ? ' (seed)' : ''}`;
   const sides = chooseLabelSides(renderer, nodes, model.isSelfOrganizing ? undefined : links, labelOf);
   return (
     <div
