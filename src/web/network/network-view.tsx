@@ -2,7 +2,7 @@
 // another one with the same name.
 
 import { useSignal } from '@preact/signals';
-import { Info, MousePointerClick, Pause, Zap } from 'lucide-preact';
+import { Hourglass, Info, MousePointerClick, Pause, Zap } from 'lucide-preact';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from '../api/api.js';
 import { LessonCard } from '../lessons/lesson-card.js';
@@ -61,7 +61,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
 }
 
 /** Displays the result of the last command, or a usage hint if there is none, next to a summary of the network. */
-function Caption({ session: { statusText, model } }: { readonly session: NetworkSession }) {
+function Caption({ session: { statusText, model, watcher } }: { readonly session: NetworkSession }) {
   const hint = areSidePanelsOpen.value
     ? 'Select a link to cut or heal it. Select a node to crash, pause or inspect it.'
     : 'Click a node to start a rumor, or click a link to cut or heal it.';
@@ -73,6 +73,11 @@ function Caption({ session: { statusText, model } }: { readonly session: Network
       {statusText.value === '' ? <MousePointerClick /> : <Info />}
       <p role="status">{statusText.value || hint}</p>
       <div class="buttons">
+        {watcher.isBehind.value && (
+          <Badge tone="warn" icon={Hourglass}>
+            Catching up on events
+          </Badge>
+        )}
         {model.info.value?.speed === 0 && <Badge icon={Pause}>Clock stopped</Badge>}
         {faults.size > 0 && (
           <Badge tone="bad" icon={Zap}>

@@ -254,10 +254,10 @@ function FileErrorList({ error, fileErrors, onSelect }: FileErrorListProps) {
   );
 }
 
-/** Creates a network, starts its clock if it is emulated, and navigates to its view. */
+/** Creates a network and navigates to its view, which starts the clock of an emulated network. */
 async function createNetwork({ networks }: Api, request: NetworkRequest): Promise<void> {
   const { network, notes } = await networks.createNetwork(request);
   const { name, engine } = network ?? { name: '', engine: NetworkEngine.UNSPECIFIED };
-  if (engine === NetworkEngine.EMULATED) await networks.setSpeed({ network: name, speed: 1 });
-  openNetwork(name, notes.map((note) => `${note}.`).join(' '));
+  const statusText = notes.map((note) => `${note}.`).join(' ');
+  openNetwork(name, { statusText, startsClock: engine === NetworkEngine.EMULATED });
 }

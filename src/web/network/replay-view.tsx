@@ -71,7 +71,11 @@ function ReplayProgress({ api, replay }: { readonly api: Api; readonly replay: R
     void command.run(async () => {
       const result = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
       const { missingCount } = await api.networks.explain({ network: result.network });
-      if (!stop.signal.aborted) openNetwork(result.network, describeReplay(result, replay), missingCount > 0n);
+      if (!stop.signal.aborted)
+        openNetwork(result.network, {
+          statusText: describeReplay(result, replay),
+          showsExplanation: missingCount > 0n,
+        });
     });
     return () => stop.abort();
   }, [api, replay, command, progress]);

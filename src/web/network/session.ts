@@ -1,7 +1,7 @@
 // The state behind an open network view: the model, the watcher that updates the model, and the user's selection.
 
 import { computed, type Signal, signal } from '@preact/signals';
-import type { Api } from '../api/api.js';
+import { type Api, describeError } from '../api/api.js';
 import { isPageVisible, linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
 import { ClusterState } from './cluster/cluster-state.js';
@@ -40,11 +40,12 @@ export class NetworkSession {
     /** Name of the network. */
     readonly name: string,
   ) {
-    const { statusText, showsExplanation } = takeInitialView(name);
+    const { statusText = '', showsExplanation = false, startsClock = false } = takeInitialView(name);
     this.statusText = signal(statusText);
     this.isExplanationOpen = signal(showsExplanation);
     this.watcher = new NetworkWatcher(api, name, this.model, this.stop.signal, isPageVisible);
     this.watcher.state.subscribe(({ kind }) => void (this.isLoaded.value ||= kind === 'live'));
+    this.isLoaded.subscribe((isLoaded) => void (isLoaded && startsClock && this.startClock()));
     void this.watcher.run();
   }
 
@@ -61,6 +62,14 @@ export class NetworkSession {
 
   close(): void {
     this.stop.abort();
+  }
+
+  private async startClock(): Promise<void> {
+    try {
+      await this.api.networks.setSpeed({ network: this.name, speed: 1 });
+    } catch (error) {
+      this.statusText.value = describeError(error);
+    }
   }
 
   private findRumor(): TrackedRumor | undefined {
@@ -107,23 +116,28 @@ class Selection {
 /** Initial state for the view of a newly created network. */
 interface InitialView {
   /** Initial status text, for example notes about the network's creation. */
-  readonly statusText: string;
+  readonly statusText?: string;
   /** Whether to open the explanation of missing rumors immediately. */
-  readonly showsExplanation: boolean;
+  readonly showsExplanation?: boolean;
+  /**
+   * Whether to start virtual time after the view has loaded. A large network keeps the emulator busy, so starting the
+   * clock earlier would delay each of the calls that load the view.
+   */
+  readonly startsClock?: boolean;
 }
 
 const initialViews = new Map<string, InitialView>();
 
-/** Navigates to a newly created network, opens the side panels and sets the initial status text. */
-export function openNetwork(name: string, statusText = '', showsExplanation = false): void {
-  initialViews.set(name, { statusText, showsExplanation });
+/** Navigates to a newly created network, opens the side panels and sets the view's initial state. */
+export function openNetwork(name: string, initialView: InitialView): void {
+  initialViews.set(name, initialView);
   areSidePanelsOpen.value = true;
   location.hash = linkTo(name);
 }
 
 /** Returns and removes the initial view state that `openNetwork` stored for a network. */
 function takeInitialView(name: string): InitialView {
-  const initialView = initialViews.get(name) ?? { statusText: '', showsExplanation: false };
+  const initialView = initialViews.get(name) ?? {};
   initialViews.delete(name);
   return initialView;
 }

@@ -73,7 +73,7 @@ describe('MemberHistory', () => {
   test('claims nothing about unloaded lists after a gap, and prefers events to a fetched list', () => {
     const { members, changes, report, summarize } = createCluster();
     members.addGap(500);
-    expect(summarize()).toEqual(['No failures have been reported']);
+    expect(summarize()).toEqual(['No failures reported; 0 of 4 member lists known to be complete']);
     changes.add({ kind: 'node', at: 1_000, node: 2, change: 'crashed' });
     report(4_000, [0], 2, Reason.UNREACHABLE);
     members.load(

@@ -1,12 +1,13 @@
 // Tests `NetworkWatcher` against a fake server that can disconnect, hang, discard events and replace its network.
 
-import type { MessageInitShape } from '@bufbuild/protobuf';
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { Code, ConnectError, createRouterTransport, type ServiceImpl } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
+  ListNetworksResponseSchema,
   type NetworkEventSchema,
   type NetworkLinkSchema,
   type NetworkNodeSchema,
@@ -155,7 +156,7 @@ class TestWatcher {
   readonly isVisible = signal(true);
   hasEnded = false;
   private readonly end = new AbortController();
-  private readonly watcher: NetworkWatcher;
+  readonly watcher: NetworkWatcher;
 
   constructor(readonly server: FakeServer) {
     this.watcher = new NetworkWatcher(server.api, 'net', this.model, this.end.signal, this.isVisible);
@@ -203,6 +204,21 @@ function setReachable(server: FakeServer, isReachable: boolean): void {
 }
 
 describe('NetworkWatcher', () => {
+  test('NetworkWatcher reports that it is behind only while events arrive late', async () => {
+    const server = new FakeServer();
+    await withWatcher(server, async (page) => {
+      const networks = [{ name: 'net', time: toDuration(60_000) }];
+      vi.spyOn(server.api.networks, 'listNetworks').mockResolvedValue(create(ListNetworksResponseSchema, { networks }));
+      const values: boolean[] = [];
+      page.watcher.isBehind.subscribe((isBehind) => void values.push(isBehind));
+      await page.settle();
+      expect(values).toEqual([false]);
+      send(server, 5);
+      await page.settle();
+      expect(values).toEqual([false, true, false]);
+    });
+  });
+
   test('NetworkWatcher receives each event exactly once despite repeated disconnects', async () => {
     const steps = fc.array(fc.oneof(fc.constant('lose' as const), fc.nat(8)), { maxLength: 12 });
     await fc.assert(

@@ -90,7 +90,10 @@ export function describeAgreement(agreement: Agreement, nameOf: (node: number) =
   if (informed < running && !isPartial)
     return [{ tone: 'info', text: `${countNodes(informed, running)} discovered every running member` }, ...findings];
   if (findings.length > 0) return findings;
-  if (isPartial) return [{ tone: 'info', text: 'No failures have been reported' }];
+  if (isPartial)
+    return [
+      { tone: 'info', text: `No failures reported; ${informed} of ${running} member lists known to be complete` },
+    ];
   if (running < 2) return [{ tone: 'info', text: running === 0 ? 'No nodes are running' : 'Only one node is running' }];
   return [{ tone: 'good', text: `All ${running} nodes list each other as alive` }];
 }

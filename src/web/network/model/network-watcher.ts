@@ -7,6 +7,7 @@
 
 import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import { readAll } from '../../../../clients/typescript/src/values.js';
 import { formatPayload } from '../../../core/protocol/content.js';
 import { nodeNameOf, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
@@ -31,6 +32,8 @@ import { MAX_RETAINED_RUMORS, rumorKey, type TrackedRumor } from './rumors.js';
 
 /** Interval between polls of the network's clock and between reconnection attempts, in milliseconds. */
 const POLL_INTERVAL_MS = 500;
+/** Number of polls by which events may be late before the UI reports that it is behind. */
+const MAX_LAG_POLLS = 2;
 /** Time spent processing events before yielding to the browser's event loop, in milliseconds. */
 const TIME_SLICE_MS = 10;
 /** Timeout after which an unanswered poll counts as a lost connection, in milliseconds. */
@@ -54,7 +57,13 @@ const TAB_HIDDEN = new Error('the page is hidden');
  */
 export class NetworkWatcher {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
+  /** Whether events arrive late, because the network produces them faster than the UI can read them. */
+  readonly isBehind = signal(false);
   readonly members: MemberLoader;
+  /** Network time of the newest event received since the last poll, in milliseconds. Infinity if there is none. */
+  private receivedAt = Number.POSITIVE_INFINITY;
+  /** Network times that the most recent polls returned, oldest first, in milliseconds. */
+  private polledTimes: readonly number[] = [];
   /** Position in the event stream. If empty, the next watch starts at the oldest retained event. */
   private resumeToken = '';
   /** Aborts the current watch. */
@@ -138,6 +147,7 @@ export class NetworkWatcher {
    */
   private async handleEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
+    if (events.length > 0) this.receivedAt = fromDuration(events.at(-1)?.time);
     if (events.some(({ payload }) => payload.case === 'fault' && !model.faultsById.has(payload.value.id))) {
       const faults = await this.readFaults();
       void model.enqueueUpdate(() => model.setFaults(faults));
@@ -191,10 +201,19 @@ export class NetworkWatcher {
         const [info] = (await this.api.networks.listNetworks({ network: this.network }, options)).networks;
         // Discard the response if a command updated the network info while the request was in flight.
         if (info !== undefined && before === this.model.info.value) this.model.setInfo(info);
+        this.updateLag(fromDuration(info?.time));
       } catch (error) {
         this.connection.abort(error);
       }
     }
+  }
+
+  /** Sets `isBehind` if the events that are arriving now occurred before the last few polls. */
+  private updateLag(time: number): void {
+    const { polledTimes } = this;
+    this.isBehind.value = polledTimes.length === MAX_LAG_POLLS && this.receivedAt < (polledTimes[0] as number);
+    this.polledTimes = [...polledTimes, time].slice(-MAX_LAG_POLLS);
+    this.receivedAt = Number.POSITIVE_INFINITY;
   }
 
   private onError(error: unknown): void {
