@@ -92,6 +92,9 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
       {partners.length > FILTER_THRESHOLD && <SearchField label="Filter nodes" text={filter} />}
       <ul>
         <ConversationItem session={session} partner={undefined} unread={inbox.unreadWith(undefined)} />
+      </ul>
+      <p class="node-note">Private messages</p>
+      <ul>
         {found.slice(0, MAX_LISTED_PARTNERS).map((partner) => (
           <ConversationItem key={partner} session={session} partner={partner} unread={inbox.unreadWith(partner)} />
         ))}

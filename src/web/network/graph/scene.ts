@@ -115,7 +115,7 @@ void main() {
   inside = 1.0 - (isMarked ? 0.4 : max(0.12, 0.9 * pixelRatio * 4.0 / gl_PointSize));
   hollow = state > 0.5 ? 1.0 : 0.0;
   color = !isReached ? empty : kind == 1.0 ? source : kind == 2.0 ? misled : reached;
-  rim = isMarked ? marked : state > 1.5 ? down : isReached ? color : outline;
+  rim = state > 1.5 ? down : isMarked ? marked : isReached ? color : outline;
 }`;
 
 const NODE_FRAGMENT = `
