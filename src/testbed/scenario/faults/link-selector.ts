@@ -69,7 +69,7 @@ export const LINK_SELECTOR_KINDS = {
     isOneWay: false,
     description: 'Links between the two groups of nodes, in both directions.',
     selects: (from, to) => isFirstToSecond(from, to) || isFirstToSecond(to, from),
-    describe: ([first, second]) => `between ${first} and ${second}`,
+    describe: describeBetween,
   },
   oneWay: {
     groups: 2,
@@ -82,7 +82,7 @@ export const LINK_SELECTOR_KINDS = {
     isOneWay: false,
     description: 'Links between different groups. Use "*" as the last group to select all remaining nodes.',
     selects: (from, to) => from > 0 && to > 0 && from !== to,
-    describe: (groups) => `between ${groups.join(' and ')}`,
+    describe: describeBetween,
   },
   oneWayAcross: {
     isOneWay: true,
@@ -91,6 +91,11 @@ export const LINK_SELECTOR_KINDS = {
     describe: (groups) => `from ${groups.join(' to ')} (one-way)`,
   },
 } as const satisfies Readonly<Record<string, LinkSelectorDefinition>>;
+
+/** Joins group descriptions with "and". An abbreviated group contains that word, so it is put in parentheses. */
+function describeBetween(groups: readonly string[]): string {
+  return `between ${groups.map((group) => (group.includes(' and ') ? `(${group})` : group)).join(' and ')}`;
+}
 
 export type LinkSelectorKind = keyof typeof LINK_SELECTOR_KINDS;
 
