@@ -72,6 +72,8 @@ const MARGIN_PX = 14;
 const TIME_RESOLUTION_MS = 200;
 /** Duration for which the last frame is shown before the animation restarts. */
 const FINAL_FRAME_MS = 5_000;
+/** Duration for which the last frame is shown when the image loads, because the first frame is an empty board. */
+const PREVIEW_MS = 2_000;
 
 /** The image has an opaque background, so that it is readable on both light and dark pages. */
 const BACKGROUND_COLOR = '#161b22';
@@ -91,7 +93,8 @@ const STYLE_RULES: Readonly<Record<Style, string>> = {
 };
 
 /**
- * Renders frames as a looping SVG animation in real time. Readers who prefer reduced motion see only the last frame.
+ * Renders frames as a looping SVG animation in real time. The animation opens on the last frame, so that a preview
+ * shows the result. Readers who prefer reduced motion see only the last frame.
  */
 export function framesToSvg(frames: readonly TimedFrame[], size: ScreenSize, description: string): string {
   const quantized = frames.map(({ at, frame }) => ({
@@ -125,7 +128,7 @@ function groupByInterval(all: readonly TimedText[]): TimedText[][] {
 function styles(end: number): string {
   const looks = Object.entries(STYLE_RULES).map(([style, look]) => `.${style}{${look}}`);
   return `text{font:${FONT_SIZE_PX}px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",monospace;white-space:pre}
-${looks.join('')}.h{opacity:0}g{animation:${end}ms step-end infinite}
+${looks.join('')}.h{opacity:0}g{animation:${end}ms step-end -${end - PREVIEW_MS}ms infinite}
 @media (prefers-reduced-motion:reduce){g{animation:none!important}}
 `;
 }
