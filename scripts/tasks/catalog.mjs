@@ -168,10 +168,10 @@ const FIGURES = {
     script: 'dist/peerster.cjs network up --seed 1 --record docs/media/run.svg',
   },
   screenshots: {
-    summary: 'Records animated screenshots of the web UI as docs/media/page-*.png.',
+    summary: 'Records screenshots of the web UI and the HTML report as docs/media/page-*.png.',
     duration: 'minutes',
     requires: 'Chromium',
-    usage: '[network] [lesson] [node]',
+    usage: '[network] [lesson] [cluster] [node] [report]',
     script: 'scripts/media/screenshots/main.mjs',
   },
   dashboard: {

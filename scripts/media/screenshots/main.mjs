@@ -1,4 +1,4 @@
-// Records an animated screenshot of each view of the web UI as docs/media/page-VIEW-light.png and -dark.png.
+// Records a screenshot or an animation of each view as docs/media/page-VIEW-light.png and -dark.png.
 //
 //   node scripts/media/screenshots/main.mjs [VIEW …]
 import { spawn } from 'node:child_process';
@@ -33,8 +33,8 @@ try {
 }
 
 /**
- * Starts a network server, runs the browser script for one view of the web UI, and returns the recording as an animated
- * PNG.
+ * Starts a network server, runs the browser script for one view of the web UI, and returns the recording as a PNG
+ * file, which is animated if the script captured several frames.
  */
 async function recordView({ size, script }, colorScheme) {
   const server = spawn(process.execPath, ['dist/peerster.cjs', 'network', 'serve', '--port=0', '--ready'], {

@@ -1,7 +1,7 @@
 import UPNG from 'upng-js';
 
-/** A palette size of 0 selects lossless encoding in UPNG. */
-const LOSSLESS = 0;
+/** The UI has few colors, so a palette makes the files much smaller without a visible loss. */
+const PALETTE_SIZE = 256;
 
 /**
  * Combines screenshots into an animated PNG (APNG) that loops forever.
@@ -13,5 +13,5 @@ export function encodeAnimatedPng(screenshots, delaysMs) {
   const images = screenshots.map((file) => UPNG.decode(file));
   const frames = images.flatMap((image) => UPNG.toRGBA8(image));
   const [{ width, height }] = images;
-  return Buffer.from(UPNG.encode(frames, width, height, LOSSLESS, delaysMs));
+  return Buffer.from(UPNG.encode(frames, width, height, PALETTE_SIZE, delaysMs));
 }
