@@ -2,7 +2,7 @@
 
 import { type ReadonlySignal, signal, useSignal } from '@preact/signals';
 import { Compass } from 'lucide-preact';
-import { useCallback, useEffect, useMemo } from 'preact/hooks';
+import { useCallback, useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
 import { readAll } from '../../clients/typescript/src/values.js';
 import type { Network } from '../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, describeError, isConnectionError, isPermanentError } from './api/api.js';
@@ -14,7 +14,7 @@ import { NetworkView } from './network/network-view.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
 import { NodeView } from './node/node-view.js';
-import { LESSON_LIST_FRAGMENT, linkTo, NETWORK_LIST_FRAGMENT, type PageRoute, route } from './route.js';
+import { LESSON_LIST_FRAGMENT, linkTo, NETWORK_LIST_FRAGMENT, type PageRoute, redirect, route } from './route.js';
 import { wait } from './ui/browser.js';
 import { EmptyState, ErrorState, LoadingState } from './ui/components.js';
 import { useCommand } from './ui/controls.js';
@@ -28,8 +28,8 @@ export function App({ api }: { readonly api: Api }) {
   const isHome = currentRoute.network === undefined && currentRoute.page === undefined;
   const home = isHome && server.kind === 'networks' ? findHomeRedirect(server.networks) : undefined;
   // Redirect to the network's own URL, so that the view stays open if more networks are created.
-  useEffect(() => {
-    if (home !== undefined) location.replace(home);
+  useLayoutEffect(() => {
+    if (home !== undefined) redirect(home);
   }, [home]);
   return (
     <>
@@ -111,8 +111,8 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
     return command.run(create);
   }, [api, command, lesson, seed]);
   const start = useCallback(async () => (isOpen.value = await open()), [isOpen, open]);
-  useEffect(() => {
-    if (seed === undefined) location.replace(linkTo(lessonNetworkName(lesson, randomSeed())));
+  useLayoutEffect(() => {
+    if (seed === undefined) redirect(linkTo(lessonNetworkName(lesson, randomSeed())));
     else void start();
   }, [lesson, seed, start]);
   if (isOpen.value) return <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} />;

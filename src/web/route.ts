@@ -35,6 +35,14 @@ export function trackBrowserState(): void {
   readVisibility();
 }
 
+/**
+ * Replaces the current URL fragment, unless the user has just followed a link that `route` does not reflect yet. An
+ * unconditional redirect would undo that navigation. Call this from a layout effect, which runs before `route` changes.
+ */
+export function redirect(fragment: string): void {
+  if (JSON.stringify(parseRoute(location.hash)) === JSON.stringify(route.peek())) location.replace(fragment);
+}
+
 /** Returns the URL fragment for a network or one of its nodes. */
 export function linkTo(network: string, node?: string): string {
   return `#/${[network, node].flatMap((name) => (name === undefined ? [] : encodeURIComponent(name))).join('/')}`;

@@ -3,12 +3,12 @@
 import { type Signal, signal } from '@preact/signals';
 import { Cable, FolderOpen, LayoutDashboard, Terminal, Users } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, listAllNodes, type NodeRef } from '../api/api.js';
 import { RecentCalls } from '../calls/calls.js';
-import { linkToTab } from '../route.js';
+import { linkToTab, redirect } from '../route.js';
 import { Badge, Callout, ErrorState, FlagText, type Tab, Tabs } from '../ui/components.js';
 import { CommandButton, ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
 import { usePoll, useTitle } from '../ui/hooks.js';
@@ -99,7 +99,7 @@ function useTabInUrl({ name }: NodeSession): Signal<TabId> {
 }
 
 function Redirect({ to }: { readonly to: string }) {
-  useEffect(() => location.replace(to), [to]);
+  useLayoutEffect(() => redirect(to), [to]);
   return null;
 }
 
