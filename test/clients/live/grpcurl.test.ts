@@ -14,9 +14,10 @@ import { inThoroughMode } from '../../support/thorough.js';
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
 
-/** Returns the grpcurl commands in a Markdown file, including continuation lines. */
-function commandsOf(page: string): readonly string[] {
-  return readFileSync(`${ROOT}${page}`, 'utf8').match(/^grpcurl (.*\\\n)*.*$/gm) ?? [];
+/** Returns the grpcurl commands in a section of the README, including continuation lines. */
+function commandsOf(heading: string): readonly string[] {
+  const sections = readFileSync(`${ROOT}clients/grpcurl/README.md`, 'utf8').split('\n## ');
+  return sections.find((section) => section.startsWith(heading))?.match(/^grpcurl (.*\\\n)*.*$/gm) ?? [];
 }
 
 /** Compiling grpcurl can take minutes. */
@@ -51,6 +52,23 @@ describe('grpcurl', requires('go'), () => {
     }),
   );
 
+  test.concurrent('the documented commands join a cluster, update tags and list members', async () => {
+    const [seed, node] = await Promise.all(
+      ['seed', 'joiner'].map((name) => programs.node(`-name=${name}`, '-cluster=c')),
+    );
+    const env = { PATH: `${dirname(GRPCURL)}:${process.env['PATH']}` };
+    let output = '';
+    for (const command of commandsOf('Cluster members').filter((each) => !each.endsWith('WatchMembers'))) {
+      const local = command
+        .replace('10.0.0.7:5000', seed?.info.gossipAddress ?? '')
+        .replace('127.0.0.1:10000', node?.info.uiAddress ?? '');
+      const run = programs.run('sh', ['-c', local], env);
+      expect([await run.exited, run.stderr]).toEqual([0, '']);
+      output = run.stdout;
+    }
+    expect(JSON.parse(output)).toMatchObject({ members: [{ name: 'joiner', tags: { role: 'worker' } }] });
+  });
+
   test.concurrent('the documented commands authenticate with certificates and tokens, and a plaintext call is rejected', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
     const tokens = join(directory, 'tokens');
@@ -63,7 +81,7 @@ describe('grpcurl', requires('go'), () => {
     const TOKEN = readFileSync(tokens, 'utf8').trim().split(/\s/).at(-1) ?? '';
     const env = { TOKEN, PATH: `${dirname(GRPCURL)}:${process.env['PATH']}` };
     const answers = [];
-    for (const command of commandsOf('clients/grpcurl/README.md')) {
+    for (const command of commandsOf('TLS and tokens')) {
       const { uiAddress } = (command.includes('-plaintext') ? plain : secured).info;
       const run = programs.run(
         'sh',
