@@ -54,7 +54,7 @@ test.each([1, 6])('all reports show the same figures for %i runs', async (runs) 
     const [median, mean, p10, p90] = ['median', 'mean', 'p10', 'p90'].map((part) => figure(`timeTo${percent}`, part));
     const bound = percent === 100 ? [figure('lowerBoundMs')] : [];
     expect(cellsOf(text, `time to ${percent}%`)).toEqual([median, ...(runs > 1 ? [mean, p10, p90] : []), ...bound]);
-    expect(cellsOf(html, `${percent}%`)).toEqual([p10, median, p90]);
+    expect(cellsOf(html, `${percent}%`)).toEqual(runs > 1 ? [p10, median, p90] : [median]);
   }
   expect(cellsOf(html, 'lower bound')).toEqual([figure('lowerBoundMs')]);
   expect(cellsOf(compared, 'time to 100%').at(-1)).toBe(figure('lowerBoundMs'));

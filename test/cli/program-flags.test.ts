@@ -140,7 +140,7 @@ describe('peerster conform', () => {
     expect(parseRequirements(text)).toEqual(new Set(names.flatMap(selectRequirements)));
   });
 
-  test.each(['12', 'Z1', 'G5;M', 'gossip', ''])('--only rejects %j and quotes the value in the error', (text) => {
+  test.each(['12', 'Y1', 'G5;M', 'gossip', ''])('--only rejects %j and quotes the value in the error', (text) => {
     expect(() => parseRequirements(text)).toThrow(`unknown requirement "${text}"`);
   });
 
