@@ -44,7 +44,7 @@ export interface Explanation {
   readonly json?: JsonPacket;
 }
 
-/** What an observer without the session's keys can read. The optional fields are absent from handshake datagrams. */
+/** The plaintext header of an encrypted datagram. The optional fields are absent from handshake datagrams. */
 export interface EncryptedDatagram {
   readonly kind: EncryptedKind;
   /** The ID under which the receiver stores the session, as 8 hexadecimal digits. */

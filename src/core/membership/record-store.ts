@@ -39,7 +39,7 @@ export class RecordStore {
   readonly unreachable = new Set<MemberEntry>();
   /** The XOR of the hashes of the live records, as a signed integer. */
   hash = 0;
-  /** The same hash for each range of epochs. */
+  /** For each range of epochs, the XOR of the hashes of the live records in that range. */
   readonly rangeHashes = new Uint32Array(SUMMARY_RANGES);
   private readonly byEpoch = new Map<string, MemberEntry>();
   private readonly byVertex: (MemberEntry | undefined)[] = [];

@@ -137,7 +137,7 @@ function getReviewNotes(
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly string[] {
-  // A check that an earlier violation hid has no `reason`. It needs no review, because regrading would not change it.
+  // `reason` is undefined if an earlier violation blocked the check. Regrading cannot change that, so skip the check.
   const excused = requirements.filter(
     ({ outcome, points, check }) => outcome === 'untested' && points > 0 && (!check || check.reason !== undefined),
   );

@@ -20,7 +20,7 @@ import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { isSelfOrganizing } from '../scenario/membership.js';
 import { addedNodes, type Scenario } from '../scenario/scenario.js';
 
-/** What one node reports about one member, by their names. */
+/** The names of an observing node and of the member that it reports on. */
 interface MemberPair {
   readonly node: string;
   readonly member: string;
@@ -30,7 +30,7 @@ interface MemberPair {
 export interface MembershipReport {
   /** Duration of the longest outage, whether or not it was detected. Undefined if there was no outage. */
   readonly detectionTime: number | undefined;
-  /** The node and member of the longest outage. */
+  /** The observing node and the unreachable member in the longest outage. */
   readonly slowest: MemberPair | undefined;
   /** Mean duration of the detected outages. Undefined if there were none. */
   readonly meanDetectionTime: number | undefined;

@@ -68,7 +68,7 @@ const RUST: CrashFormat = {
 };
 
 const JVM: CrashFormat = {
-  // The innermost cause starts a report of its own, so that it takes precedence over the exceptions that wrap it.
+  // Each "Caused by" line starts a new report, so that the root cause is reported instead of its wrappers.
   start: /^(Exception in thread ".*" [\w$]|Caused by: [\w$]+\.)/,
   findCause: (lines) => findLine(lines, /^(?:Exception in thread ".*?"|Caused by:) (?:[\w$]+\.)*(.*)/),
   frame: /^\s+at .*\((\S+):(\d+)\)/,

@@ -84,7 +84,7 @@ export class EmulatedCluster {
     return this.network.now;
   }
 
-  /** The nodes that are up and have not been refused. */
+  /** The nodes that are up, except those that the cluster refused. */
   get running(): readonly number[] {
     return [...this.network.names.keys()].filter(
       (node) => this.network.state(node) === 'up' && !this.refusedAt.has(node),

@@ -33,7 +33,7 @@ export function emulateEncryption(random: Random): EncryptionOptions {
 
 const expectedTag = new Uint8Array(TAG_BYTES);
 
-/** Combines the payload with a pseudorandom sequence, and appends a keyed FNV-1a checksum. */
+/** An insecure stand-in for AES-GCM. It scrambles the payload and appends a keyed FNV-1a checksum. */
 class Scrambler implements Aead {
   constructor(private readonly key: number) {}
 

@@ -84,7 +84,7 @@ export class MemberView {
 /** The member list of each node, by node index. A node has no view until it reports a member or its list is loaded. */
 export type MemberViews = readonly (MemberView | undefined)[];
 
-/** The same change as reported by several nodes in quick succession. It is one entry in the event list. */
+/** One entry of the event list, which groups the reports of one member change from several nodes. */
 export interface MemberReport {
   /** Network time at which the first node reported the change, in milliseconds. */
   readonly at: number;
