@@ -1,5 +1,5 @@
 // Implements `make verify CHECK=fuzz`: sends ten million hostile datagrams from `PacketFuzzer` to three nodes on UDP
-// sockets. One of the nodes signs its rumors.
+// sockets.
 //
 // Each round first sends honest datagrams, which are the baseline for CPU cost. The round then sends a batch of each
 // hostile kind while a new node joins the network. Hostile datagrams come from unvalidated senders, which never
@@ -14,9 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fromHex } from '../src/core/hashing/hash.js';
 import { IP_UDP_HEADER_BYTES } from '../src/core/protocol/limits.js';
 import { rumor } from '../src/core/protocol/packet.js';
-import { Ed25519, generateKey } from '../src/node/ed25519.js';
 import { bundle, encode } from '../src/wire/codec.js';
-import { ProtobufSignatureScheme } from '../src/wire/rumor-signatures.js';
 import {
   PACKET_KINDS,
   PacketFuzzer,
@@ -96,15 +94,13 @@ async function open(
     peers,
     messages,
     gossipAddress: `127.0.0.1:${port}`,
-    settings: { signatures: name === 'a' ? 1 : 0 },
   };
   return { node, file: await node.call<string>('open', options) };
 }
 
 const opened = await Promise.all(NAMES.map((name, at) => open(name, ports[at] as number, INITIAL_MESSAGES)));
 const nodes = opened.map(({ node }) => node);
-const signatures = new ProtobufSignatureScheme(new Ed25519(generateKey()));
-const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array, signatures);
+const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array);
 const [unvalidatedSenders, validatedSenders] = [
   await openSenders(UNVALIDATED_SENDERS, true),
   await openSenders(VALIDATED_SENDERS, false),

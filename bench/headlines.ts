@@ -46,7 +46,6 @@ sends several rumors per datagram unless its protocol extensions are off, so a d
           tree: 'gossip.tree.cpu',
           'tree, on-disk log': 'gossip.disk.cpu',
           mongering: 'gossip.mongering.cpu',
-          'mongering, signed': 'gossip.signed.cpu',
           'without extensions': 'gossip.plain.cpu',
         },
       },

@@ -19,7 +19,6 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'gossip.tree.ratio': { atMost: 2.5 },
   'gossip.disk.ratio': { atMost: 4 },
   'gossip.mongering.ratio': { atMost: 3 },
-  'gossip.signed.ratio': { atMost: 6 },
   'gossip.plain.ratio': { atMost: 6 },
 
   'send.memory.ratio': { atMost: 1.8 },

@@ -1,8 +1,7 @@
 // Runs a network of js-libp2p gossipsub nodes in this process, for comparison in the latency benchmark.
 //
 // The nodes use the usual stack (TCP, Noise and Yamux) and the default gossipsub options, except that messages are not
-// signed. The Peerster nodes in the benchmark do not sign either, and signatures take more than half of gossipsub's
-// time.
+// signed. Peerster does not sign messages either, and signatures take more than half of gossipsub's time.
 import { noise } from '@chainsafe/libp2p-noise';
 import { yamux } from '@chainsafe/libp2p-yamux';
 import { gossipsub } from '@libp2p/gossipsub';

@@ -9,7 +9,6 @@ const NETWORKS = Object.entries({
   tree: { description: 'tree', strategy: 'tree' },
   disk: { description: 'tree with an on-disk log', strategy: 'tree', data: true },
   mongering: { description: 'mongering', strategy: 'mongering' },
-  signed: { description: 'signed mongering', strategy: 'mongering', signatures: 1 },
   plain: { description: 'mongering without extensions', strategy: 'mongering', extensions: 0 },
 });
 

@@ -19,8 +19,6 @@ export interface BenchNetworkOptions {
   readonly topology: string;
   /** 1 enables the protocol extensions, and 0 disables them. */
   readonly extensions: number;
-  /** 1 makes the nodes sign their rumors. Defaults to 0. */
-  readonly signatures?: number;
   /** The dissemination strategy. Defaults to `mongering`. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
   readonly seed: number;
@@ -34,12 +32,12 @@ const HOST = '127.0.0.1';
 
 /** Starts and links the nodes, and waits until all of them are ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
-  const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false } = options;
+  const { nodes, extensions, strategy = 'mongering', seed, data = false } = options;
   const links = linksOf(options);
   // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
   const address = (index: number): string => `${HOST}:${ports[index]}`;
-  const settings: Partial<Settings> = { extensions, signatures };
+  const settings: Partial<Settings> = { extensions };
   const directory = data ? makeDirectory() : undefined;
   const clusterKey = options.cluster === 'encrypted' ? join(makeDirectory(), 'cluster.key') : undefined;
   if (clusterKey !== undefined) createClusterKeyFile(clusterKey);

@@ -47,8 +47,8 @@ function memoryRows(limits) {
     readConstant('core/dissemination/tree/missing-rumors.ts', 'MAX_HOLDERS');
   return [
     ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
-    ['Log payloads and signatures (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
-    ['Origins, with their routes, keys and tree state', 'core/rumors/rumor-store.ts', limits.origins, 2_200],
+    ['Log payloads and original encodings (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
+    ['Origins, with their routes and tree state', 'core/rumors/rumor-store.ts', limits.origins, 2_200],
     ['Buffered out-of-order rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumors, 1_000],
     ['Payloads of buffered rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumorBytes, 2],
     ['Discovered peers, with their sessions', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
@@ -77,7 +77,6 @@ function memoryRows(limits) {
       2 * readConstant('node/udp/addresses/address-book.ts', 'GENERATION_SIZE'),
       300,
     ],
-    ['Cached public keys', 'node/ed25519.ts', readConstant('node/ed25519.ts', 'MAX_CACHED_KEYS'), 2_000],
     ['Runtime and program code', '', 1, 30_000_000],
   ];
 }

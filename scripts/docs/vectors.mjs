@@ -65,7 +65,7 @@ export async function vectorsReference() {
     'listing shows how Peerster handles it.\n',
     ...sections(go.decode),
     '## Extension vectors\n',
-    'These datagrams use the optional Peerster extensions, which are defined in sections X, K and F of the',
+    'These datagrams use the optional Peerster extensions, which are defined in sections X and F of the',
     '[protocol specification](protocol.md).\n',
     ...sections(extensions.encode),
   ].join('\n');

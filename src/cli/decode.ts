@@ -6,15 +6,10 @@
 import { readFile } from 'node:fs/promises';
 import { Option, Command as Parser } from 'commander';
 import { formatCount } from '../core/format.js';
-import { toHex } from '../core/hashing/hash.js';
-import { formatOrigin } from '../core/protocol/epoch.js';
 import type { Dialect } from '../core/protocol/packet.js';
-import { verifyEd25519 } from '../node/ed25519.js';
 import { detectEncoding } from '../testbed/scenario/decode-text.js';
-import { decode as decodePacket, unbundle } from '../wire/codec.js';
 import { type Explanation, explain } from '../wire/explain.js';
 import { formatExplanation } from '../wire/explain-text.js';
-import { readRumorSignature, signatureBytes, signedBytes } from '../wire/rumor-signatures.js';
 import { commanderCommand, integerParser } from './commander-command.js';
 import { type Io, openStandardInput, readInput, UsageError } from './io.js';
 
@@ -105,7 +100,7 @@ async function* explainLines(flags: DecodeFlags, io: Io): AsyncGenerator<Explain
 function explainHex(hex: string, location: string, flags: DecodeFlags): ExplainedDatagram {
   const bytes = parseHex(hex);
   if (typeof bytes === 'string') throw new UsageError(`${location}: ${bytes}`);
-  return { source: undefined, explanation: explain(bytes, flags.dialect), signatures: checkSignatures(bytes) };
+  return { source: undefined, explanation: explain(bytes, flags.dialect) };
 }
 
 /**
@@ -172,7 +167,7 @@ function explainDatagram(
   const { from, to } = datagram;
   const explanation = explain(datagram.payload, dialects.get(from) ?? fallback);
   if (explanation.senderDialect !== null) dialects.set(from, explanation.senderDialect);
-  return { source: { time: frame.time, from, to }, explanation, signatures: checkSignatures(datagram.payload) };
+  return { source: { time: frame.time, from, to }, explanation };
 }
 
 interface CapturedDatagram {
@@ -344,51 +339,24 @@ function subview(view: DataView, from: number, to = view.byteLength): DataView {
   return new DataView(view.buffer, view.byteOffset + from, to - from);
 }
 
-/** The result of verifying the signature of one rumor. */
-interface CheckedSignature {
-  readonly origin: string;
-  readonly id: number;
-  /** The public key in the signature, in hex. */
-  readonly key: string;
-  /** Whether the signature is valid for `key`. This does not prove that the key belongs to the origin. */
-  readonly valid: boolean;
-}
-
-/** Verifies the signatures of all signed rumors in a datagram. */
-function checkSignatures(bytes: Uint8Array): readonly CheckedSignature[] {
-  const packet = decodePacket(bytes, 'course');
-  if (typeof packet === 'string') return [];
-  return unbundle(packet).flatMap((rumor) => {
-    const signature = rumor.kind === 'rumor' ? readRumorSignature(rumor) : undefined;
-    if (rumor.kind !== 'rumor' || rumor.raw === undefined || signature === undefined) return [];
-    const valid = verifyEd25519(signedBytes(rumor.raw), signatureBytes(rumor.raw), signature.key);
-    return [{ origin: formatOrigin(rumor.origin), id: rumor.id, key: toHex(signature.key), valid }];
-  });
-}
-
-function formatSignature({ origin, id, key, valid }: CheckedSignature): string {
-  return `signature on rumor ${id} from ${origin}: ${valid ? 'valid' : 'NOT valid'} for key ${key}`;
-}
-
-/** A decoded datagram with its capture metadata and signature checks. */
+/** A decoded datagram with its capture metadata. */
 interface ExplainedDatagram {
   /** Capture time and addresses. Undefined if the datagram was given as hex. */
   readonly source: { readonly time: number; readonly from: string; readonly to: string } | undefined;
   readonly explanation: Explanation;
-  readonly signatures: readonly CheckedSignature[];
 }
 
 /** Formats a decoded datagram as text, followed by a blank line. */
-function formatText({ source, explanation, signatures }: ExplainedDatagram): string {
-  const lines = [...formatExplanation(explanation), ...signatures.map(formatSignature)];
+function formatText({ source, explanation }: ExplainedDatagram): string {
+  const lines = formatExplanation(explanation);
   const heading = source === undefined ? [] : [`${formatTime(source.time)}  ${source.from} -> ${source.to}`];
   return `${[...heading, ...lines].join('\n')}\n\n`;
 }
 
 /** Formats a decoded datagram as one line of JSON. */
-function formatJson({ source, explanation, signatures }: ExplainedDatagram): string {
+function formatJson({ source, explanation }: ExplainedDatagram): string {
   const where = source === undefined ? {} : { time: formatTime(source.time), from: source.from, to: source.to };
-  return `${JSON.stringify({ ...where, ...explanation, ...(signatures.length > 0 && { signatures }) })}\n`;
+  return `${JSON.stringify({ ...where, ...explanation })}\n`;
 }
 
 function formatTime(seconds: number): string {

@@ -1,6 +1,7 @@
 // The list of commands, the top-level help and the version output. The launcher calls `tryPrintHelpOrVersion` to print
 // help and version without loading the program bundle.
 
+import { SIGNATURES_REMOVED } from '../core/protocol/settings.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
 import type { Io } from './io.js';
@@ -36,7 +37,6 @@ const COMMAND_GROUPS = {
   'Administration commands': [
     ['log', "check, export, compact, back up or restore a node's log"],
     ['tls', 'manage TLS certificates for remote access'],
-    ['keys', 'generate message signing keys'],
     ['cluster-key', "generate the key that encrypts a cluster's traffic"],
   ],
   'Testing and debugging commands': [
@@ -107,6 +107,7 @@ const NETWORK_SUBCOMMANDS = ['up', 'serve', 'partition', 'heal', 'crash', 'resta
 export function formatUnknownCommand(name: string): string {
   if (name === 'leave')
     return 'peerster: unknown command "leave"; a node leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n';
+  if (name === 'keys') return `peerster: unknown command "keys"; ${SIGNATURES_REMOVED}\n`;
   const names = COMMANDS.map(([command]) => command);
   const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);
   return `peerster: unknown command "${name}"; ${suggestion === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${suggestion}"?`}\n`;

@@ -30,7 +30,6 @@ const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => P
   conform: async () => (await import('./conform.js')).conformCommand,
   grade: async () => (await import('./grade.js')).gradeCommand,
   course: async () => (await import('./course.js')).courseCommand,
-  keys: async () => (await import('./node/keys.js')).keysCommand,
   'cluster-key': async () => (await import('./node/cluster-key.js')).clusterKeyCommand,
   decode: async () => (await import('./decode.js')).decodeCommand,
   completion: async () =>

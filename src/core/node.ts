@@ -56,7 +56,7 @@ import {
   want,
 } from './protocol/packet.js';
 import type { Random } from './protocol/random.js';
-import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
+import type { Settings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
 import { hasValidEpochs, validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
@@ -71,9 +71,8 @@ import type {
   RestoredState,
 } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
-import { type OriginListener, RumorStore, type WithheldOrigin } from './rumors/rumor-store.js';
+import { type OriginListener, RumorStore } from './rumors/rumor-store.js';
 import { SequenceRecovery } from './rumors/sequence-recovery.js';
-import { RumorSigner, type SigningOptions } from './rumors/signatures.js';
 import { LocalVersionVector } from './rumors/version-vector.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
 import { RouteRumorTimer, type RoutingTable } from './unicast/routing-table.js';
@@ -116,7 +115,6 @@ export class Node {
   private routeRumors: RouteRumorTimer | undefined;
   private readonly strategyFactory: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
-  private readonly signer: RumorSigner | undefined;
   /** The node's view of its cluster, or undefined if membership is disabled. Other nodes do not have the field. */
   declare readonly membership: Membership | undefined;
 
@@ -127,8 +125,6 @@ export class Node {
     this.parts = new NodeRuntime(options, this.strategyFactory, this);
     this.simpleMode = simple ? new SimpleMode(this.parts, this.parts.peers, this.log, options.address) : undefined;
     this.fileHost = options.fileHost;
-    if (simple) validateSimpleModeSettings(settings);
-    if (settings.signatures === 1) this.signer = this.createSigner(options);
     const mustWait = !simple && this.parts.peers.count > 0;
     if (options.cluster === undefined)
       this.sequenceRecovery = new SequenceRecovery(
@@ -203,7 +199,7 @@ export class Node {
 
   /** Tracks which neighbors have stored this node's rumors. Tracking starts with the first access. */
   get replication(): ReplicaTracker {
-    this.replicaTracker ??= new ReplicaTracker(this.parts, this, this.signer?.options.keys);
+    this.replicaTracker ??= new ReplicaTracker(this.parts, this);
     return this.replicaTracker;
   }
 
@@ -270,7 +266,6 @@ export class Node {
     }
     if (packet.kind === 'rumor')
       return this.mayBeDeclined(packet, from) ? this.drop('busy', from) : this.receiver.receive(packet, from);
-    this.checkSignatures();
     if (packet.kind === 'status' || packet.kind === 'tree') this.parts.stalls?.onReport(packet, from);
     switch (packet.kind) {
       case 'status':
@@ -313,14 +308,12 @@ export class Node {
     return catchUp?.join !== undefined && (catchUp.join.holdsRumorsFrom(from) || catchUp.history.isDeclining(origin));
   }
 
-  /** Ends an event-loop iteration. Verifies pending signatures and sends the batched acknowledgments. */
+  /** Ends an event-loop iteration. Releases the rumors that were waiting, and sends the batched acknowledgments. */
   endIteration(): void {
-    this.checkSignatures();
     this.rumorReceiver?.epochOrder?.release();
     this.catchUp?.history.release();
     this.dissemination?.endIteration?.();
     this.dissemination?.delivery.endIteration();
-    this.signer?.flush();
   }
 
   /**
@@ -347,22 +340,6 @@ export class Node {
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
   get files(): FileSharing {
     return this.services.files;
-  }
-
-  /**
-   * The first origin whose rumors could not be sent to a peer because the peer does not verify signatures, together
-   * with that peer. Undefined if this has never happened. See `WithheldOrigin`.
-   */
-  get withheld(): WithheldOrigin | undefined {
-    return this.parts.rumors.withheld;
-  }
-
-  /**
-   * This node's public key and the origins that have signed conflicting rumors, or undefined if signatures are
-   * disabled.
-   */
-  get signing(): { readonly key: Uint8Array; readonly forkedOrigins: readonly string[] } | undefined {
-    return this.signer && { key: this.signer.options.signatures.key, forkedOrigins: this.signer.chains.forked };
   }
 
   /** The routing table, which maps each known destination to its next hop. */
@@ -415,30 +392,17 @@ export class Node {
 
   /**
    * Returns the state of each origin that must be persisted separately, because it could not be rebuilt from the log
-   * after a restart. This applies if the origin's newest rumors are not in the log, or if the rumor that contains its
-   * public key may be evicted.
-   *
-   * @param isKeyStored Returns whether an origin's key is already stored in a metadata record.
+   * after a restart. This applies if the origin's newest rumors are route rumors or have been evicted.
    */
-  listOriginsBeyondLog(isKeyStored: (name: string) => boolean): readonly RestoredOrigin[] {
-    const chains = this.signer?.chains;
-    const isKeyMissing = (origin: Origin): boolean =>
-      chains !== undefined &&
-      (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyStored(origin.name)));
-    return this.parts.rumors.listOriginsToPersist(isKeyMissing).map((origin) => this.describeOrigin(origin));
+  listOriginsBeyondLog(): readonly RestoredOrigin[] {
+    return this.parts.rumors.origins
+      .filter(({ name, nextId, nextMessageId }) => name !== this.origin && nextId > nextMessageId)
+      .map((origin) => this.describeOrigin(origin));
   }
 
   private describeOrigin(origin: Origin): RestoredOrigin {
-    const { name, storedNextId, nextHop } = origin;
-    const chains = this.signer?.chains;
-    return {
-      name,
-      nextId: storedNextId,
-      nextHop,
-      key: chains?.keyOf(name),
-      nextHash: chains?.nextHashOf(name),
-      publishedAt: this.parts.rumors.expiry?.publishedAt(origin),
-    };
+    const { name, nextId, nextHop } = origin;
+    return { name, nextId, nextHop, publishedAt: this.parts.rumors.expiry?.publishedAt(origin) };
   }
 
   /** Returns the peer's packet dialect. The dialect is `course` until a Status shows otherwise. */
@@ -491,19 +455,12 @@ export class Node {
 
   /** Creates this node's next rumor and starts disseminating it. Returns its position in the log. */
   private issue(text: string, request?: PublishedRequest, attributes?: ContentAttributes): number {
-    // Verify the pending rumors first. Some may come from a previous run of this node and would change the next ID.
-    this.checkSignatures();
     const cluster = this.parts.clusterFieldsFor(text, request, attributes);
-    const { rumor, position } = this.parts.rumors.issue(text, this.signer, cluster);
+    const { rumor, position } = this.parts.rumors.issue(text, cluster);
     this.sequenceRecovery?.onIssued(rumor.id);
     this.delivery.onAccepted();
     this.strategy.onPublished(rumor);
     return position;
-  }
-
-  /** Verifies the signed rumors that have arrived in this event-loop iteration and accepts the valid ones. */
-  private checkSignatures(): void {
-    if (this.signer !== undefined) this.rumorReceiver?.verifyPending();
   }
 
   /** Called when a peer is removed explicitly or evicted from the full peer table. */
@@ -514,10 +471,7 @@ export class Node {
     this.membership?.overlay.onPeerRemoved(peer);
   }
 
-  /**
-   * Replaces origins with tombstones and frees their slots. Their messages stay in the log. An origin's public key is
-   * kept with its tombstone, so that an eviction does not let another key take over the name.
-   */
+  /** Replaces origins with tombstones and frees their slots. Their messages stay in the log. */
   removeOrigins(names: readonly string[]): void {
     const origins = names.flatMap((name) => this.parts.rumors.find(name) ?? []);
     if (origins.length === 0) return;
@@ -527,10 +481,7 @@ export class Node {
       this.dissemination?.onOriginRemoved?.(origin);
       durable?.persistOrigin?.({ ...this.describeOrigin(origin), nextHop: undefined, isRemoved: true });
     }
-    for (const name of this.parts.rumors.remove(origins)) {
-      this.signer?.chains.remove(name);
-      durable?.forgetOrigin?.(name);
-    }
+    for (const name of this.parts.rumors.remove(origins)) durable?.forgetOrigin?.(name);
   }
 
   /**
@@ -543,8 +494,7 @@ export class Node {
     if (nextId <= origin.nextId) return;
     if (origin.name === this.origin) this.sequenceRecovery?.onSkipping();
     this.parts.rumors.skip(origin, nextId, reason, from);
-    // Buffered rumors have not been verified. The verifier takes them from the buffer when their predecessor arrives.
-    if (this.signer === undefined) this.receiver.releaseBuffered(origin.name);
+    this.receiver.releaseBuffered(origin.name);
   }
 
   /** The reliable-delivery layer beneath the dissemination strategy. */
@@ -587,22 +537,8 @@ export class Node {
     if (reply !== undefined) this.parts.send(reply, from);
   }
 
-  private createSigner({ name, signing, storage }: NodeOptions): RumorSigner {
-    if (signing === undefined)
-      throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
-    if (this.parts.rumors.spreadsOutOfOrder)
-      throw invalidSetting(
-        'signatures=1 requires in-order delivery, but the dissemination strategy accepts rumors in any order',
-      );
-    const signer = new RumorSigner(this.origin, this.parts.random, this.parts.rumors, signing(name));
-    for (const origin of storage?.restored.origins ?? [])
-      signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastMessage);
-    for (const origin of this.parts.rumors.origins) origin.isSigned = signer.chains.keyOf(origin.name) !== undefined;
-    return signer;
-  }
-
   private get history(): History {
-    this.catchUp ??= { history: new History(this.parts, this, this.receiver.signedRumors), join: undefined };
+    this.catchUp ??= { history: new History(this.parts, this), join: undefined };
     return this.catchUp.history;
   }
 
@@ -612,7 +548,7 @@ export class Node {
   }
 
   private get receiver(): RumorReceiver {
-    this.rumorReceiver ??= new RumorReceiver(this.parts, this, this.signer);
+    this.rumorReceiver ??= new RumorReceiver(this.parts, this);
     return this.rumorReceiver;
   }
 
@@ -800,8 +736,6 @@ export interface NodeOptions {
   readonly connections?: Connections | undefined;
   /** Enables membership and failure detection. Requires `cluster` and `connections`. */
   readonly membership?: MembershipOptions | undefined;
-  /** Returns the signing options for the named node. Called once if the `signatures` setting is enabled. */
-  readonly signing?: ((name: string) => SigningOptions) | undefined;
   /** The persistent log and the state restored from it. If unset, the node stores its messages only in memory. */
   readonly storage?: OpenedLog | undefined;
 }
@@ -895,11 +829,8 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     );
     const { originExpiry } = options.settings;
     if (options.cluster !== undefined && originExpiry > 0) this.rumors.startExpiry(this, originExpiry);
-    const { extensions, signatures } = options.settings;
-    this.vector = new LocalVersionVector(
-      this.rumors,
-      extensions === 0 ? 0 : STANDARD_CAPABILITIES | capabilities | (signatures * Capability.signatures),
-    );
+    const { extensions } = options.settings;
+    this.vector = new LocalVersionVector(this.rumors, extensions === 0 ? 0 : STANDARD_CAPABILITIES | capabilities);
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
   }
 

@@ -106,7 +106,6 @@ const FIELDS = Object.values(PACKET_FIELD_NUMBERS).reduce(
 );
 
 const reader = new ProtobufReader();
-const RUMOR_CODEC = { read: readRumor, write: writeRumor };
 
 /** Maximum size of a datagram that a loop copies faster than `set`, which needs a temporary view. */
 const MAX_LOOP_COPY_BYTES = 256;
@@ -177,7 +176,7 @@ function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
     case PACKET_FIELD_NUMBERS.rumor:
       return readRumor(reader);
     case PACKET_FIELD_NUMBERS.status:
-      return readStatus(reader, RUMOR_CODEC);
+      return readStatus(reader);
     case PACKET_FIELD_NUMBERS.bundle:
       return readBundle(reader);
     case PACKET_FIELD_NUMBERS.members:
@@ -247,7 +246,7 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
     case 'rumor':
       return writeRumor(packet, target, offset);
     case 'status':
-      return writeStatus(packet, RUMOR_CODEC, target, offset);
+      return writeStatus(packet, target, offset);
     case 'bundle':
       return writeBundle(packet, target, offset);
     case 'members':
@@ -300,18 +299,7 @@ const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
 /** The two-byte tag of field 23. Without cluster fields, the field is unknown, as it is to course nodes. */
 const RUMOR_DATA = 0xba;
-const RUMOR_KNOWN = 0b1110 | (0b111_1111 << 16);
-/**
- * The two-byte tags of the signature fields. rumor-signatures.ts parses these fields if the node verifies signatures.
- */
-export const SIGNATURE_TAGS = {
-  runId: 0x80,
-  previousId: 0x88,
-  previousHash: 0x92,
-  key: 0x9a,
-  nextHash: 0xa2,
-  signature: 0xaa,
-} as const;
+const RUMOR_KNOWN = 0b1110 | (0b11 << 22);
 /** The three tags of a canonically encoded rumor, in order, packed into one number. */
 const CANONICAL_TAG_ORDER = 0x0a101a;
 
@@ -336,7 +324,10 @@ function readRumor(reader: ProtobufReader): Rumor {
     else if (tag === RUMOR_TEXT) text = reader.text();
     else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
     else if (tag === RUMOR_DATA) data = reader.view();
-    else skipSignatureField(reader, tag);
+    else {
+      reader.exact = false;
+      reader.skip(tag, RUMOR_KNOWN);
+    }
   }
   if (data !== undefined && cluster !== undefined) {
     if (text !== '' || data.length === 0) reader.fail();
@@ -346,14 +337,6 @@ function readRumor(reader: ProtobufReader): Rumor {
   const read = rumor(origin, id, text, undefined, cluster);
   if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return read;
   return withRawBytes(read, reader.bytes.subarray(start, reader.end));
-}
-
-/** Validates and skips a signature field or an unknown field. The field is preserved in `Rumor.raw`. */
-function skipSignatureField(reader: ProtobufReader, tag: number): void {
-  const { runId, previousId, previousHash, key, nextHash, signature } = SIGNATURE_TAGS;
-  reader.exact = false;
-  if (tag === runId || tag === previousId) reader.uint32();
-  else reader.skip(tag, tag === nextHash || tag === previousHash || tag === key || tag === signature ? 0 : RUMOR_KNOWN);
 }
 
 function withRawBytes(read: Rumor, received: Uint8Array): Rumor {

@@ -1,6 +1,6 @@
 // Reads and writes the History message, which a Status carries to negotiate where an origin's history starts.
 
-import type { HistoryMessage, HistoryRange, Rumor } from '../core/protocol/packet.js';
+import type { HistoryMessage, HistoryRange } from '../core/protocol/packet.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
@@ -8,12 +8,6 @@ import {
   writeTextField,
   writeUintField,
 } from './protobuf.js';
-
-/** The functions for an embedded rumor. They are passed in because codec.ts, which defines them, imports this file. */
-export interface RumorCodec {
-  read(reader: ProtobufReader): Rumor;
-  write(rumor: Rumor, target: Uint8Array, offset: number): number;
-}
 
 /** The kinds of History messages, indexed by their number on the wire. */
 export const HISTORY_KINDS: readonly HistoryMessage['kind'][] = ['offer', 'query', 'fetch', 'start', 'list'];
@@ -27,12 +21,11 @@ const KNOWN = 0b1_1110;
 const ORIGIN = 0x0a;
 const FIRST_ID = 0x10;
 const NEXT_ID = 0x18;
-const ANCHOR = 0x22;
 const PUBLISHED_AT = 0x28;
-const RANGE_KNOWN = 0b11_1110;
+const RANGE_KNOWN = 0b10_1110;
 
 /** Reads the value of the field whose tag has just been read. Returns undefined if the kind is unknown. */
-export function readHistory(reader: ProtobufReader, rumors: RumorCodec): HistoryMessage | undefined {
+export function readHistory(reader: ProtobufReader): HistoryMessage | undefined {
   const outer = reader.enter();
   const ranges: HistoryRange[] = [];
   let number = 0;
@@ -41,7 +34,7 @@ export function readHistory(reader: ProtobufReader, rumors: RumorCodec): History
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === KIND) number = reader.uint32();
-    else if (tag === RANGES) ranges.push(readRange(reader, rumors));
+    else if (tag === RANGES) ranges.push(readRange(reader));
     else if (tag === AFTER) after = reader.name();
     else if (tag === AGE) age = reader.uint32();
     else reader.skip(tag, KNOWN);
@@ -51,12 +44,11 @@ export function readHistory(reader: ProtobufReader, rumors: RumorCodec): History
   return kind && { kind, ranges, after, age };
 }
 
-function readRange(reader: ProtobufReader, rumors: RumorCodec): HistoryRange {
+function readRange(reader: ProtobufReader): HistoryRange {
   const outer = reader.enter();
   let origin = '';
   let firstId = 0;
   let nextId = 0;
-  let anchor: Rumor | undefined;
   let publishedAt: number | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
@@ -64,28 +56,20 @@ function readRange(reader: ProtobufReader, rumors: RumorCodec): HistoryRange {
     else if (tag === FIRST_ID) firstId = reader.uint32();
     else if (tag === NEXT_ID) nextId = reader.uint32();
     else if (tag === PUBLISHED_AT) publishedAt = reader.uint53();
-    else if (tag === ANCHOR) {
-      const range = reader.enter();
-      anchor = rumors.read(reader);
-      reader.leave(range);
-    } else reader.skip(tag, RANGE_KNOWN);
+    else reader.skip(tag, RANGE_KNOWN);
   }
   reader.leave(outer);
-  return { origin, firstId, nextId, anchor, publishedAt };
+  return { origin, firstId, nextId, publishedAt };
 }
 
 /** Writes the fields of a History message and returns the end offset. */
-export function writeHistory(history: HistoryMessage, rumors: RumorCodec, target: Uint8Array, offset: number): number {
+export function writeHistory(history: HistoryMessage, target: Uint8Array, offset: number): number {
   let end = writeUintField(target, offset, KIND, HISTORY_KINDS.indexOf(history.kind));
-  for (const { origin, firstId, nextId, anchor, publishedAt } of history.ranges) {
+  for (const { origin, firstId, nextId, publishedAt } of history.ranges) {
     const body = beginLengthDelimitedField(target, end, RANGES);
     end = writeTextField(target, body, ORIGIN, origin);
     end = writeUintField(target, end, FIRST_ID, firstId);
     end = writeUintField(target, end, NEXT_ID, nextId);
-    if (anchor !== undefined) {
-      const nested = beginLengthDelimitedField(target, end, ANCHOR);
-      end = endLengthDelimitedField(target, nested, rumors.write(anchor, target, nested));
-    }
     if (publishedAt !== undefined) end = writeUintField(target, end, PUBLISHED_AT, publishedAt);
     end = endLengthDelimitedField(target, body, end);
   }

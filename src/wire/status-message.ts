@@ -14,7 +14,7 @@ import {
   type Want,
   want,
 } from '../core/protocol/packet.js';
-import { type RumorCodec, readHistory, writeHistory } from './history-message.js';
+import { readHistory, writeHistory } from './history-message.js';
 import { STATUS_RANGE_FIELD, type StatusRange } from './message-format.js';
 import {
   beginLengthDelimitedField,
@@ -51,7 +51,7 @@ const WANT_KNOWN = 0b110;
  * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are mutually
  * exclusive, or if it has a History message of an unknown kind.
  */
-export function readStatus(reader: ProtobufReader, rumors: RumorCodec): Status | DropReason {
+export function readStatus(reader: ProtobufReader): Status | DropReason {
   const wants: Want[] = [];
   let route: string | undefined;
   let capabilities = 0;
@@ -77,7 +77,7 @@ export function readStatus(reader: ProtobufReader, rumors: RumorCodec): Status |
     else if (tag === NAME) name = reader.name();
     else if (tag === WANTS_NAME) wantsName = reader.uint32() !== 0;
     else if (tag === RECEIPT) receipt = readReceipt(reader);
-    else if (tag === HISTORY) history = readHistory(reader, rumors) ?? 'unknown';
+    else if (tag === HISTORY) history = readHistory(reader) ?? 'unknown';
     else reader.skip(tag, KNOWN);
   }
   if ((listed && range !== undefined) || history === 'unknown') return 'bad-status';
@@ -152,7 +152,7 @@ function wantSize({ identifier, nextId }: Want): number {
   return bytesFieldSize(2 + varintSize(name) + name + varintSize(nextId));
 }
 
-export function writeStatus(message: Status, rumors: RumorCodec, target: Uint8Array, offset: number): number {
+export function writeStatus(message: Status, target: Uint8Array, offset: number): number {
   let end = offset;
   for (let i = 0; i < message.want.length; i++) end = writeWant(message.want[i] as Want, target, end);
   if (message.route !== undefined) end = writeTextField(target, end, ROUTE, message.route);
@@ -168,7 +168,7 @@ export function writeStatus(message: Status, rumors: RumorCodec, target: Uint8Ar
   if (message.wantsName) end = writeUintField(target, end, WANTS_NAME, 1);
   if (message.history !== undefined) {
     const body = beginLengthDelimitedField(target, end, HISTORY);
-    end = endLengthDelimitedField(target, body, writeHistory(message.history, rumors, target, body));
+    end = endLengthDelimitedField(target, body, writeHistory(message.history, target, body));
   }
   return message.receipt === undefined ? end : writeReceipt(message.receipt, target, end);
 }

@@ -163,10 +163,6 @@ describe('peerster node flags', () => {
     expect(read('-set=coin=80%,antiEntropy=1.5 s').settings).toMatchObject({ coin: 0.8, antiEntropy: 1_500 });
   });
 
-  test('-sign-key enables message signing', () => {
-    expect([read('-sign-key=key.pem'), read()].map(({ settings }) => settings.signatures)).toEqual([1, undefined]);
-  });
-
   test('-strategy accepts a built-in strategy name or a module path', () => {
     expect(
       ['tree', 'mongering', 'simple', 'strategies/my-strategy.ts'].map(
@@ -239,7 +235,7 @@ describe('peerster node flags', () => {
     expect(() => read(argument)).toThrow(message);
   });
 
-  test.each(['tls', 'token-file', 'data', 'sign-key', 'trusted-keys', 'shared', 'downloads'])(
+  test.each(['tls', 'token-file', 'data', 'shared', 'downloads'])(
     '-%s rejects a path that is empty or looks like another flag',
     (flag) => {
       expect(() => read(`-${flag}=`)).toThrow(

@@ -142,7 +142,7 @@ describe('peerster log', () => {
     beforeEach(() => {
       backup = join(data, '../backups', basename(data));
       mkdirSync(join(data, 'tls'));
-      for (const name of ['sign-key.pem', 'tls/ca.pem']) writeFileSync(join(data, name), `key ${name}`);
+      for (const name of ['tls/ca-key.pem', 'tls/ca.pem']) writeFileSync(join(data, name), `key ${name}`);
     });
     const textsIn = (directory: string) => openLog(openLogDirectory(directory)).read.texts;
 
@@ -158,7 +158,7 @@ describe('peerster log', () => {
         ),
       ]);
       expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
-        'log/00000001.segment: OK\nsign-key.pem: OK\ntls/ca.pem: OK\n',
+        'log/00000001.segment: OK\ntls/ca.pem: OK\ntls/ca-key.pem: OK\n',
       );
       expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);
     });
@@ -171,15 +171,15 @@ describe('peerster log', () => {
         textsIn(data),
         'key tls/ca.pem',
       ]);
-      writeFileSync(join(data, 'sign-key.pem'), 'another key');
+      writeFileSync(join(data, 'tls/ca-key.pem'), 'another key');
       corruptLog();
       expect((await run('restore', backup, data)).status).toMatch(
         /already contains a log; specify a new directory, or use --replace to overwrite the log/,
       );
       expect((await run('restore', backup, data, '--replace')).status).toBe(0);
-      expect([textsIn(data), readFileSync(join(data, 'sign-key.pem'), 'utf8')]).toEqual([
+      expect([textsIn(data), readFileSync(join(data, 'tls/ca-key.pem'), 'utf8')]).toEqual([
         textsIn(fresh),
-        'key sign-key.pem',
+        'key tls/ca-key.pem',
       ]);
     });
 
@@ -207,7 +207,7 @@ describe('peerster log', () => {
       await run('backup', data, backup);
       const sums = readFileSync(join(backup, 'SHA256SUMS'), 'utf8');
       writeFileSync(join(backup, 'SHA256SUMS'), sums.slice(0, sums.indexOf('\n') + 1));
-      expect((await run('check', backup)).status).toMatch(/SHA256SUMS has no checksum for tls\/ca\.pem/);
+      expect((await run('check', backup)).status).toMatch(/SHA256SUMS has no checksum for tls\/ca-key\.pem/);
       writeFileSync(join(backup, 'SHA256SUMS'), sums);
       writeFileSync(join(backup, 'tls/ca.pem'), 'another key');
       for (const argv of [

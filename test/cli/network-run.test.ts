@@ -296,7 +296,7 @@ describe('peerster network run', () => {
   });
 
   test('the emulated engine captures datagrams with virtual timestamps without changing the digest', async () => {
-    const rough = `${PASSING_NETWORK}pcap: virtual\nsettings: { signatures: 1 }\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
+    const rough = `${PASSING_NETWORK}pcap: virtual\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
     const path = file('rough.yaml', rough.replace('links: {delay: 20 ms}\n', ''));
     const json = join(directory, 'rough.json');
     const { io } = await network('run', path, '--digest', '--json', json);

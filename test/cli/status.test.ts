@@ -26,7 +26,7 @@ describe('peerster status --node', () => {
     const output = await outputOf('status', '--node', 'n2');
     expect(output).toMatch(/^Name: +n2\n/);
     expect(output).toMatch(
-      /^Uptime: +-\nStorage: +in memory\nSigning: +disabled\nPeers: +2 \(2 reachable\)\nRoutes: +21\nMessages: +22\n/m,
+      /^Uptime: +-\nStorage: +in memory\nPeers: +2 \(2 reachable\)\nRoutes: +21\nMessages: +22\n/m,
     );
     expect(output).toMatch(/^ORIGIN +LAST ID\n(n\d+ +1\n){20}\.\.\. and 2 more; use --json/m);
     expect(output).toMatch(/^PACKET KIND +PACKETS IN +BYTES IN +PACKETS OUT +BYTES OUT\n\w+ +\d+ /m);

@@ -3,14 +3,12 @@
 import { describe, expect, test } from 'vitest';
 import { createContent, toPublicContent } from '../../src/core/protocol/content.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
-import { hasSignature, type Rumor, rumor } from '../../src/core/protocol/packet.js';
+import { type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
-import { EMPTY_HASH } from '../../src/core/rumors/signatures.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { LineFormatter } from '../../src/node/logging/line-formatter.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
-import { signedBytes, writeHashChainedRumor, writeSignedRumor } from '../../src/wire/rumor-signatures.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => byte);
@@ -39,19 +37,6 @@ describe('the encoding of content', () => {
 
   test('an empty binary payload is malformed instead of being a route rumor', () => {
     expect(decode(encode(message(new Uint8Array(0)), 'course'), 'course')).toBe('malformed');
-  });
-
-  test('a signature covers the topic and the payload type', () => {
-    const signature = { runId: 1, previousId: 0, previousHash: EMPTY_HASH, key: new Uint8Array(32) };
-    const signed = [message(TEXT), message(SAME_BYTES), message(TEXT, 'x'), message(TEXT, 'y')].map((each) =>
-      signedBytes(writeSignedRumor(each, signature, () => new Uint8Array(64))).join(),
-    );
-    expect(new Set(signed).size).toBe(4);
-  });
-
-  test('a payload that imitates a signature field does not make a hash-chained rumor look signed', () => {
-    const payload = Uint8Array.of(0xaa, 0x01, 64, ...new Uint8Array(29));
-    expect(hasSignature({ raw: writeHashChainedRumor(message(payload)) })).toBe(false);
   });
 
   test('a printed line summarizes a binary payload', () => {

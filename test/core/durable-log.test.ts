@@ -267,7 +267,6 @@ describe('DurabilityGate', () => {
       append() {},
       whenPersisted: (act: () => void) => void saves.push(act),
       onConflict() {},
-      persistImpliedRange() {},
     };
     const { gate, sent } = openGate(log);
     const [first, second, third] = [1, 2, 3].map((id) => rumor('Me', id, 'x')) as [Packet, Packet, Packet];

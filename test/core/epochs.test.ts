@@ -1,4 +1,4 @@
-// Tests the epochs of a cluster: order across restarts, gaps, retried requests, and routes and keys by node name
+// Tests the epochs of a cluster: order across restarts, gaps, retried requests, and routes by node name
 // (section T of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
@@ -15,7 +15,6 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
-import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
@@ -24,7 +23,6 @@ import { dropsOf, NodeHarness, type NodeHarnessOptions, peer } from './node-harn
 const [a, b] = [peer(1), peer(2)];
 const epoch = (run: number): string => run.toString(16).padStart(16, '0');
 const ann = (run: number): string => joinOrigin('Ann', epoch(run));
-const keys = new EmulatedSignatures(1);
 
 function member(options: NodeHarnessOptions = {}): NodeHarness {
   return new NodeHarness({
@@ -142,7 +140,7 @@ describe('forged packets from an unvalidated address', () => {
   const start = (firstId: number, fields: Partial<HistoryRange> = {}) =>
     historyStatus(
       'start',
-      [{ origin: ann(1), firstId, nextId: 20, anchor: undefined, publishedAt: VIRTUAL_EPOCH_MS, ...fields }],
+      [{ origin: ann(1), firstId, nextId: 20, publishedAt: VIRTUAL_EPOCH_MS, ...fields }],
       STANDARD_CAPABILITIES,
     );
 
@@ -183,11 +181,8 @@ describe('forged packets from an unvalidated address', () => {
     expect(delivered(node)).toEqual(['gap 1-9']);
   });
 
-  test.each([
-    ['origin', { origin: joinOrigin('Ann', 'abc') }],
-    ['anchor', { anchor: message(1, 10, after(1, 1)) }],
-  ])('a node drops and counts a history start with a malformed epoch in its %s', (_, fields) => {
-    expect(dropsOf(guarded().receive(a, start(10, fields)))).toEqual(['bad-epoch']);
+  test('a node drops and counts a history start with a malformed epoch in its origin', () => {
+    expect(dropsOf(guarded().receive(a, start(10, { origin: joinOrigin('Ann', 'abc') })))).toEqual(['bad-epoch']);
   });
 });
 
@@ -238,35 +233,4 @@ test('a retried request is delivered once, but a different payload, batch index 
 test('the route to a node follows its latest epoch', () => {
   const node = member().receive(a, message(1, 1), message(1, 2)).receive(b, message(2, 1)).receive(a, message(1, 3));
   expect(node.node.routes.list()).toEqual([{ destination: 'Ann', nextHop: b, id: 1 }]);
-});
-
-describe('signatures in a cluster', () => {
-  const signed = (plain: Rumor, signer: string): Rumor => {
-    const { signatures } = keys.open(signer);
-    return signatures.sign(plain, { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key });
-  };
-  const verifier = (trusted?: ReadonlyMap<string, Uint8Array>) =>
-    member({ settings: { signatures: 1 }, signing: (name) => ({ ...keys.open(name), keys: trusted }) });
-
-  test.each([
-    ['its first key', undefined],
-    ['its trusted key', new Map([['Ann', keys.open('Ann').signatures.key]])],
-  ])('every epoch of a node must be signed with %s', (_, trusted) => {
-    const node = verifier(trusted).receive(a, signed(message(1, 1), 'Ann'));
-    node.receive(a, signed(message(2, 1, after(1, 9)), 'Eve'), message(3, 1), signed(message(4, 1), 'Ann'));
-    answerPolls(node, ann(1), 1, 10);
-    expect(delivered(node)).toEqual(['1.1', '4.1']);
-  });
-
-  test('a signed first message waits for the previous epoch', () => {
-    const node = verifier().receive(a, signed(message(2, 1, after(1, 1)), 'Ann'));
-    expect(delivered(node.receive(a, signed(message(1, 1), 'Ann')))).toEqual(['1.1', '2.1']);
-  });
-
-  test('a forged signature under a new epoch does not mute a node that does not sign', () => {
-    const node = verifier()
-      .receive(a, message(1, 1))
-      .receive(b, signed(message(2, 1), 'Eve'));
-    expect(delivered(node.receive(a, message(1, 2), message(3, 1)))).toEqual(['1.1', '2.1', '1.2', '3.1']);
-  });
 });

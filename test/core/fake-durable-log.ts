@@ -3,11 +3,9 @@
 import type { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   type DurableLog,
-  type IdRange,
   type LogEntry,
   type OpenedLog,
   RestoredEntries,
-  type RestoredOrigin,
   type RestoredState,
 } from '../../src/core/rumors/log.js';
 
@@ -28,7 +26,6 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   full: PeersterError | undefined;
   isBacklogFull = false;
   conflicts = 0;
-  private readonly vouched: RestoredOrigin[] = [];
   private readonly appended: StoredEntry[] = [];
   private end: number;
   private waiting: (() => void)[] = [];
@@ -70,10 +67,6 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
     this.conflicts++;
   }
 
-  persistImpliedRange(name: string, vouched: IdRange): void {
-    this.vouched.push({ name, nextId: 1, nextHop: undefined, impliedRange: vouched });
-  }
-
   sync(): void {
     const { waiting } = this;
     this.waiting = [];
@@ -90,7 +83,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   restart(changes: Partial<StoredState> = {}): FakeDurableLog {
     const { state, appended } = this;
     const entries = [...(state.entries ?? []), ...appended.filter(({ text }) => text !== '')];
-    return new FakeDurableLog({ ...state, entries, origins: [...(state.origins ?? []), ...this.vouched], ...changes });
+    return new FakeDurableLog({ ...state, entries, ...changes });
   }
 }
 

@@ -5,7 +5,6 @@ import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strat
 import type { Peer } from '../../src/core/protocol/context.js';
 import { Capability, type HistoryRange, historyStatus, type Packet, rumor } from '../../src/core/protocol/packet.js';
 import { gapOf } from '../../src/core/rumors/log.js';
-import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
@@ -14,7 +13,6 @@ import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './n
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const CAPABILITIES = Capability.bundles | Capability.routes | Capability.history;
-const keys = new EmulatedSignatures(1);
 const LATENCY_MS = 10;
 
 /** Nodes that exchange encoded packets with a fixed latency. */
@@ -58,8 +56,8 @@ function publish(node: NodeHarness, count: number): NodeHarness {
   return node;
 }
 
-function range(firstId: number, nextId: number, anchor?: HistoryRange['anchor']): HistoryRange[] {
-  return [{ origin: 'Ann', firstId, nextId, anchor, publishedAt: undefined }];
+function range(firstId: number, nextId: number): HistoryRange[] {
+  return [{ origin: 'Ann', firstId, nextId, publishedAt: undefined }];
 }
 
 /** Makes `from` repeat a history start until the node has stopped waiting for its other neighbors. */
@@ -69,12 +67,9 @@ function claimStart(node: NodeHarness, from: Peer, ranges: HistoryRange[]): Node
   return node;
 }
 
-const SIGNED = { signing: keys.open, settings: { signatures: 1 } };
-
 describe.each<[string, NodeHarnessOptions]>([
   ['mongering', {}],
   ['trees', { strategy: BUILT_IN_STRATEGIES.tree }],
-  ['signatures', SIGNED],
   ['a cluster', { cluster: 'test', strategy: BUILT_IN_STRATEGIES.tree }],
 ])('history with %s', (_name, defaults) => {
   test('a joiner skips to the history start of its only neighbor and receives new messages', () => {
@@ -186,27 +181,6 @@ describe('history', () => {
     expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
   });
 
-  test('a node skips a signed origin only to a validly signed anchor, from any peer', () => {
-    const [first, , anchor] = publishSigned('Ann');
-    const forged = rumor('Ann', 3, 'forged', publishSigned('Eve')[2]?.raw);
-    const node = extended(SIGNED).receive(a, first as Packet);
-    for (const invalid of [undefined, rumor('Ann', 3, 'unsigned'), forged]) claimStart(node, a, range(3, 4, invalid));
-    expect(idsOf(node)).toEqual([1]);
-    expect(idsOf(claimStart(node, b, range(3, 4, anchor)))).toEqual([1, '2-2 unavailable', 3]);
-  });
-
-  test.each([0, 1])('a joiner skips the unverifiable end of a series at a relay with signatures=%i', (signatures) => {
-    const network = new Network();
-    const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
-    const ann = network.start(a, { name: 'Ann', signing, settings: { signatures: 1 } });
-    ann.publish('1', '2', '3', '4').publish('5', '6');
-    network.start(c, { name: 'Cid', peers: [a], signing, settings: { signatures, maxLogEntries: 4 } });
-    network.run(2_000);
-    const joiner = network.start(b, { peers: [c], ...SIGNED });
-    network.run(2_000);
-    expect(idsOf(joiner)).toEqual(['1-4 unavailable', 5, 6]);
-  });
-
   test.each([
     ['waits for its earlier IDs', 0],
     ['republishes a message whose ID was in use', 1_000],
@@ -229,8 +203,6 @@ describe('history', () => {
     const malformed = [
       range(0, 5),
       range(6, 5),
-      range(5, 6, rumor('Ann', 6, 'x')),
-      range(5, 6, rumor('Bob', 5, 'x')),
       range(5, 6).map((each) => ({ ...each, origin: '' })),
       Array.from({ length: 33 }, () => range(5, 6)).flat(),
     ];
@@ -239,13 +211,10 @@ describe('history', () => {
   });
 });
 
-test.each([
-  ['an unsigned', undefined],
-  ['a signed', keys],
-])('a joiner receives everything that a neighbor retains on disk of %s origin', (_, signingKeys) => {
-  const network = new Network(signingKeys === undefined ? {} : SIGNED);
+test('a joiner receives everything that a neighbor retains on disk', () => {
+  const network = new Network();
   const settings = { extensions: 1, antiEntropy: 1_000, maxLogEntries: 8 };
-  const ann = new StorageHarness(new TestLogDisk(), { seed: 1, settings, ...(signingKeys && { keys: signingKeys }) });
+  const ann = new StorageHarness(new TestLogDisk(), { seed: 1, settings });
   for (let count = 0; count < 200; count++) {
     ann.node.publish(`message ${count} `.repeat(40));
     ann.runTimers();
@@ -259,12 +228,3 @@ test.each([
   expect(gap).toMatch(`1-${first - 1} `);
   expect(ids).toEqual(Array.from({ length: 201 - first }, (_, index) => first + index));
 });
-
-/** Returns three signed messages of an origin. */
-function publishSigned(name: string) {
-  const node = publish(new NodeHarness({ name, ...SIGNED }), 3);
-  return node
-    .receive(a, vector())
-    .takeRumors()
-    .map((sent) => sent.rumor);
-}

@@ -49,7 +49,7 @@ describe('sending under load', () => {
 
     test('a node stops looking for rumors that a lagging peer is missing when the send window is full', () => {
       const node = nodeWithManyOrigins();
-      expect(countCalls('skipImplied', () => node.receive(a, vector()))).toBeLessThan(200);
+      expect(countCalls('sentAt', () => node.receive(a, vector()))).toBeLessThan(200);
     });
   });
 

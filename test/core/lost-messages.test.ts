@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { Origin } from '../../src/core/rumors/origin.js';
-import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
@@ -19,9 +18,8 @@ const NAMES = new Map([
 class Network {
   private readonly nodes = new Map<Peer, NodeHarness>();
   private readonly logs: FakeDurableLog[] = [];
-  private readonly signing = new EmulatedSignatures(1).open;
 
-  constructor(private readonly settings: { readonly extensions?: number; readonly signatures?: number } = {}) {}
+  constructor(private readonly settings: { readonly extensions?: number } = {}) {}
 
   start(address: Peer, storage = new FakeDurableLog()): NodeHarness {
     const settings = { antiEntropy: 1_000, idRecoveryTimeout: 200, extensions: 1, ...this.settings };
@@ -31,7 +29,6 @@ class Network {
       peers,
       settings,
       storage,
-      signing: this.signing,
       seed: this.logs.length,
     });
     this.nodes.set(address, node);
@@ -59,53 +56,50 @@ const textsOf = (node: NodeHarness, origin: string) =>
     .map((line) => line.slice(origin.length + 1))
     .toSorted();
 
-describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
-  'a node restored from an old backup: %o',
-  (settings) => {
-    /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
-    const start = () => {
-      const network = new Network(settings);
-      const [log, holder] = [new FakeDurableLog(), new FakeDurableLog()];
-      const node = network.start(ann, log);
-      network.start(bob, holder);
-      network.run(2);
-      node.publish('one');
-      const backup = log.restart({ nextOwnId: 4, losses: 'own' });
-      node.publish('two', 'three');
-      network.run(5);
-      network.stop(ann);
-      network.stop(bob);
-      return {
-        network,
-        restored: network.start(ann, backup),
-        third: network.start(cid),
-        startHolder: () => network.start(bob, holder.restart()),
-      };
+describe.each([{ extensions: 1 }, { extensions: 0 }])('a node restored from an old backup: %o', (settings) => {
+  /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
+  const start = () => {
+    const network = new Network(settings);
+    const [log, holder] = [new FakeDurableLog(), new FakeDurableLog()];
+    const node = network.start(ann, log);
+    network.start(bob, holder);
+    network.run(2);
+    node.publish('one');
+    const backup = log.restart({ nextOwnId: 4, losses: 'own' });
+    node.publish('two', 'three');
+    network.run(5);
+    network.stop(ann);
+    network.stop(bob);
+    return {
+      network,
+      restored: network.start(ann, backup),
+      third: network.start(cid),
+      startHolder: () => network.start(bob, holder.restart()),
     };
+  };
 
-    test('a node restored from an old backup, and its neighbors, recover the missing messages from a peer that starts later', () => {
-      const { network, restored, third, startHolder } = start();
-      network.run(60);
-      startHolder();
-      network.run(10);
-      for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
-    });
+  test('a node restored from an old backup, and its neighbors, recover the missing messages from a peer that starts later', () => {
+    const { network, restored, third, startHolder } = start();
+    network.run(60);
+    startHolder();
+    network.run(10);
+    for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
+  });
 
-    test('a node restored from an old backup can publish new messages before it has recovered the missing messages', () => {
-      const { network, restored, third, startHolder } = start();
-      network.run(10);
-      restored.publish('new');
-      network.run(5);
-      expect(textsOf(third, 'Ann')).toEqual(['1 one', '4 new']);
-      const holder = startHolder();
-      network.run(300);
-      restored.publish('last');
-      network.run(5);
-      for (const node of [restored, third, holder])
-        expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
-    });
-  },
-);
+  test('a node restored from an old backup can publish new messages before it has recovered the missing messages', () => {
+    const { network, restored, third, startHolder } = start();
+    network.run(10);
+    restored.publish('new');
+    network.run(5);
+    expect(textsOf(third, 'Ann')).toEqual(['1 one', '4 new']);
+    const holder = startHolder();
+    network.run(300);
+    restored.publish('last');
+    network.run(5);
+    for (const node of [restored, third, holder])
+      expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
+  });
+});
 
 describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log: %o', (settings) => {
   const texts = (...ids: readonly number[]) => ids.map((id) => rumorEntry('Bob', id, `text ${id}`, bob));
@@ -166,7 +160,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
 test("a lost message that was recovered from a peer is not discarded when the origin's next rumor is appended", () => {
   const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
   origin.append(rumor('Me', 1, '', raw));
-  origin.skipRouteRumors(3);
+  origin.continueAt(3, undefined);
   origin.markLost(2);
   origin.recover(rumor('Me', 2, 'found', raw));
   origin.append(rumor('Me', 3, 'new', raw));

@@ -33,7 +33,6 @@ export interface NodeHarnessOptions {
   readonly settings?: Partial<Record<SettingName, number>>;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number | undefined;
-  readonly signing?: NodeOptions['signing'];
   readonly fileHost?: NodeOptions['fileHost'];
   readonly epoch?: string | undefined;
   readonly storage?: OpenedLog;
@@ -107,7 +106,6 @@ export class NodeHarness {
       connections: { address: '5000', addressOf: ({ port }) => `${port}`, open: (port) => peer(Number(port)) },
       now: 0,
       memory: options.memory,
-      signing: options.signing,
       storage: options.storage,
       membership: options.membership,
     });

@@ -15,7 +15,6 @@ import {
 import type { MemberRecord } from '../../src/core/protocol/member.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './node-harness.js';
 
@@ -212,18 +211,6 @@ describe('a link', () => {
     const close = (echo: number) => keepalive(0, echo % SHORT_STAMP_RANGE, 0, KeepaliveType.close);
     expect(node.receive(a, close(stamp + 1_000)).node.neighbors).toEqual([a]);
     expect(node.receive(a, close(stamp)).node.neighbors).toEqual([]);
-  });
-
-  test('lets a neighbor count as a replica although it is not on the list of trusted keys', () => {
-    const signatures = new EmulatedSignatures(1);
-    const keys = new Map([['Ann', signatures.open('Ann').signatures.key]]);
-    const signing = (name: string) => ({ ...signatures.open(name), keys });
-    const { replication } = linked({ name: 'Ann', settings: { signatures: 1 }, signing }).node;
-    const range = { origin: 'Ann', firstId: 1, lastId: 1, digest: 0 };
-    const replicas = replication.request(range);
-    replication.onReceipt([range], 'n1', a);
-    replication.onReceipt([range], 'outsider', b);
-    expect(replicas.count()).toBe(1);
   });
 
   test('is closed when its peer is removed', () => {

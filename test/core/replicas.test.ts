@@ -12,7 +12,6 @@ import {
   status,
   want,
 } from '../../src/core/protocol/packet.js';
-import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
 
@@ -125,18 +124,5 @@ describe('ReplicaTracker', () => {
         .takeStatuses()
         .filter((sent) => sent.status.receipt !== undefined),
     ).toEqual([]);
-  });
-
-  test('with a list of trusted keys, a discovered peer counts only under a listed name', () => {
-    const keys = new EmulatedSignatures(1);
-    const list = new Map(['Ann', 'Bob'].map((name) => [name, keys.open(name).signatures.key]));
-    const { node, replicas } = open({
-      settings: { extensions: 1, signatures: 1 },
-      signing: (name) => ({ ...keys.open(name), keys: list }),
-    });
-    node.receive(c, vector('Ann', 4)).receive(peer(4), receipt('Eve'));
-    expect(replicas.count()).toBe(0);
-    node.receive(peer(5), receipt('Bob'));
-    expect(replicas.count()).toBe(1);
   });
 });

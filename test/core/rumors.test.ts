@@ -123,27 +123,27 @@ describe('route rumors', () => {
   });
 });
 
-const signed = (signature: number) => rumor('Ann', 2, 'hello', Uint8Array.of(signature));
+const early = rumor('Ann', 2, 'hello');
 
 test('a duplicate of a buffered out-of-order rumor resets its timeout but does not change its recorded sender', () => {
   const buffer = new ReorderBuffer(1_000);
-  buffer.put(signed(1), a, 0);
-  buffer.put(signed(1), b, 900);
+  buffer.put(early, a, 0);
+  buffer.put(early, b, 900);
   expect(buffer.take('Ann', 2, 1_800)).toMatchObject({ from: a });
 });
 
 test('a buffered out-of-order rumor expires after one second', () => {
   const buffer = new ReorderBuffer(1_000);
-  buffer.put(signed(1), a, 0);
+  buffer.put(early, a, 0);
   expect(buffer.take('Ann', 2, 1_001)).toBeUndefined();
   expect(buffer.size).toBe(0);
 });
 
-test('a buffered rumor is replaced by a copy with the same ID and a new signature', () => {
-  const buffer = new ReorderBuffer(1_000);
-  buffer.put(signed(1), a, 0);
-  buffer.put(signed(2), b, 10);
-  expect(buffer.take('Ann', 2, 20)).toMatchObject({ rumor: signed(2), from: b });
+test('a buffered rumor is replaced by a rumor with the same ID and a different payload', () => {
+  const [buffer, republished] = [new ReorderBuffer(1_000), rumor('Ann', 2, 'other')];
+  buffer.put(early, a, 0);
+  buffer.put(republished, b, 10);
+  expect(buffer.take('Ann', 2, 20)).toMatchObject({ rumor: republished, from: b });
 });
 
 const LARGE = 'x'.repeat(65_000);

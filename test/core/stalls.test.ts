@@ -60,7 +60,7 @@ describe('stalled replication', () => {
   });
 
   test('a node names discarded history as the cause if it may not skip on the word of a discovered peer', () => {
-    const range = { origin: 'Ann', firstId: 5, nextId: 9, anchor: undefined, publishedAt: undefined };
+    const range = { origin: 'Ann', firstId: 5, nextId: 9, publishedAt: undefined };
     const harness = repeat(new NodeHarness({ settings: { extensions: 1 } }), SECONDS + 1, () => [
       historyStatus('offer', [range], STANDARD_CAPABILITIES),
     ]);

@@ -152,7 +152,7 @@ test('a node examines only a few origins at a time when a neighbor is behind on 
   const [leaf] = star.leaves as [NodeHarness];
   leaf.wait(60_000).clear();
   star.run(2_000, () => leaf.log.length > 0);
-  expect(countCalls('skipImplied', () => void star.run(200))).toBeLessThan(20_000);
+  expect(countCalls('sentAt', () => void star.run(200))).toBeLessThan(20_000);
 });
 
 test('processing Status packets from 100 different ports costs less than twice as much as processing them from one port', () => {

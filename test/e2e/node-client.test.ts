@@ -10,15 +10,15 @@ import { TestProcesses } from './test-processes.js';
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
-test("peerster status shows a standalone node's addresses, uptime, storage, signing key and dropped packet counts", async () => {
+test("peerster status shows a standalone node's addresses, uptime, storage and dropped packet counts", async () => {
   const directory = newDirectory();
-  const { info } = await programs.localNode('-name=alice', `-data=${directory}`, '-sign');
+  const { info } = await programs.localNode('-name=alice', `-data=${directory}`);
   const status = async () => (await runCommand('status', '--address', info.uiAddress)).lines.join('\n');
   const output = await status();
   expect(output).toContain(`Gossip address:  ${info.gossipAddress}\nAPI address:     ${info.uiAddress}\n`);
   expect(output).toContain(`${directory} (sync mode: always)`);
   expect(output).toMatch(/^Uptime: +\d+ s$/m);
-  expect(output).toMatch(/^Signing: +enabled \(public key [0-9a-f]{64}\)\nPeers: +0\nRoutes: +0\nMessages: +0$/m);
+  expect(output).toMatch(/^Peers: +0\nRoutes: +0\nMessages: +0$/m);
 
   const socket = createSocket('udp4');
   socket.send(Buffer.from([0xff]), Number(info.gossipAddress.split(':')[1]), '127.0.0.1', () => socket.close());

@@ -100,7 +100,7 @@ test('only a node without a key warns about a public address', async () => {
     await startUdpNode(name, {
       ...options,
       gossipAddress: '0.0.0.0:0',
-      onDiagnostic: (_, line) => line.includes('signatures alone keep no reader out') && warnings.push(name),
+      onDiagnostic: (_, line) => line.includes('is not encrypted') && warnings.push(name),
     });
   expect(warnings).toEqual(['open']);
 });

@@ -9,7 +9,6 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../src/core/protocol/settings.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
-import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { TimeQueue } from '../../src/testbed/engines/time-queue.js';
 import { DROP } from '../../src/testbed/scenario/links/link-rule.js';
 import type { EncryptionOptions } from '../../src/wire/encryption/cipher-suite.js';
@@ -43,8 +42,6 @@ export class MemoryNetwork {
   /** Faults, such as partitions, that apply in addition to `conditions`. Rules identify nodes by peer index. */
   readonly rules = new LinkRules();
   conditions: LinkConditions;
-  /** The signing keys of all nodes. */
-  readonly signatures: EmulatedSignatures;
   private readonly random: Random;
   private readonly peers: MemoryPeer[] = [];
   private readonly receivers = new Map<MemoryPeer, Receiver>();
@@ -57,7 +54,6 @@ export class MemoryNetwork {
   ) {
     this.conditions = { ...IDEAL_CONDITIONS, ...conditions };
     this.random = new Random(seed).fork('weather');
-    this.signatures = new EmulatedSignatures(seed);
   }
 
   /** Returns the peer with the given index. The same index always returns the same object. */
@@ -128,10 +124,7 @@ interface MemoryNodeOptions {
   readonly index: number;
   readonly peers?: readonly number[];
   readonly settings?: Partial<Settings>;
-  /**
-   * Number of times that this node has started before. Each start uses a different random seed. If unset, the node is
-   * assumed never to restart, which allows it to sign all messages from one event-loop iteration as a batch.
-   */
+  /** Number of times that this node has started before. Each start uses a different random seed. */
   readonly start?: number;
   readonly strategy?: NodeOptions['strategy'];
   readonly encryption?: EncryptionOptions;
@@ -249,7 +242,6 @@ export class MemoryNode {
         send: (bytes, to) => network.send(bytes, address, to as MemoryPeer),
         wakeAt: (deadline) => this.wakeAt(deadline),
       },
-      signing: start === undefined ? network.signatures.openNew : network.signatures.open,
       fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command))),
       ...(strategy === undefined ? {} : { strategy }),
     });

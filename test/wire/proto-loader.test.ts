@@ -56,7 +56,7 @@ describe('the UDP codec and @grpc/proto-loader', () => {
     checkRandomPackets(expectCodecToDecode);
   });
 
-  // The random packets contain no signatures and no address validation fields.
+  // The random packets contain no address validation fields.
   test.each(extensionVectors)(
     'the codec and proto-loader agree on the protocol extension test vector $name',
     (vector) => {

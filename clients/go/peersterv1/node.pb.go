@@ -579,8 +579,6 @@ const (
 	EventKind_EVENT_KIND_SEARCH_ENDED EventKind = 20
 	// The node received a rumor that was published under its own name by another node.
 	EventKind_EVENT_KIND_NAME_CONFLICT EventKind = 21
-	// An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin.
-	EventKind_EVENT_KIND_FORKED EventKind = 22
 	// The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
 	// route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
 	// the node gives up on a private message.
@@ -620,7 +618,6 @@ var (
 		19: "EVENT_KIND_SEARCH_FINISHED",
 		20: "EVENT_KIND_SEARCH_ENDED",
 		21: "EVENT_KIND_NAME_CONFLICT",
-		22: "EVENT_KIND_FORKED",
 		23: "EVENT_KIND_ROUTE_REPAIR",
 		24: "EVENT_KIND_GAP",
 		25: "EVENT_KIND_MEMBER",
@@ -649,7 +646,6 @@ var (
 		"EVENT_KIND_SEARCH_FINISHED": 19,
 		"EVENT_KIND_SEARCH_ENDED":    20,
 		"EVENT_KIND_NAME_CONFLICT":   21,
-		"EVENT_KIND_FORKED":          22,
 		"EVENT_KIND_ROUTE_REPAIR":    23,
 		"EVENT_KIND_GAP":             24,
 		"EVENT_KIND_MEMBER":          25,
@@ -1392,8 +1388,6 @@ type Node struct {
 	OldestOffset uint64 `protobuf:"varint,11,opt,name=oldest_offset,json=oldestOffset,proto3" json:"oldest_offset,omitempty"`
 	// The node's storage configuration. Unset if the node keeps its messages only in memory.
 	Storage *NodeStorage `protobuf:"bytes,12,opt,name=storage,proto3" json:"storage,omitempty"`
-	// The node's signing state. Unset if the `signatures` setting is disabled.
-	Signing *Signing `protobuf:"bytes,13,opt,name=signing,proto3" json:"signing,omitempty"`
 	// The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course.
 	Cluster string `protobuf:"bytes,20,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
@@ -1522,13 +1516,6 @@ func (x *Node) GetOldestOffset() uint64 {
 func (x *Node) GetStorage() *NodeStorage {
 	if x != nil {
 		return x.Storage
-	}
-	return nil
-}
-
-func (x *Node) GetSigning() *Signing {
-	if x != nil {
-		return x.Signing
 	}
 	return nil
 }
@@ -1681,8 +1668,8 @@ type ReplicationStall struct {
 	PeerLastId uint32 `protobuf:"varint,5,opt,name=peer_last_id,json=peerLastId,proto3" json:"peer_last_id,omitempty"`
 	// The time for which the node has been behind without progress.
 	Duration *durationpb.Duration `protobuf:"bytes,6,opt,name=duration,proto3" json:"duration,omitempty"`
-	// The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
-	// or `rejected`. Later versions may add causes.
+	// The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage` or
+	// `rejected`. Later versions may add causes.
 	Cause string `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
 	// A human-readable explanation of the cause.
 	Description   string `protobuf:"bytes,8,opt,name=description,proto3" json:"description,omitempty"`
@@ -1776,62 +1763,6 @@ func (x *ReplicationStall) GetDescription() string {
 	return ""
 }
 
-// The state of a node that signs and verifies rumors.
-type Signing struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node's 32-byte Ed25519 public key, in hexadecimal. To trust this node, add a line with the key, a space and the
-	// node's name to another node's trusted keys file.
-	PublicKey string `protobuf:"bytes,1,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
-	// The names of the origins that have signed two conflicting rumors.
-	ForkedOrigins []string `protobuf:"bytes,2,rep,name=forked_origins,json=forkedOrigins,proto3" json:"forked_origins,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Signing) Reset() {
-	*x = Signing{}
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Signing) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Signing) ProtoMessage() {}
-
-func (x *Signing) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[12]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Signing.ProtoReflect.Descriptor instead.
-func (*Signing) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *Signing) GetPublicKey() string {
-	if x != nil {
-		return x.PublicKey
-	}
-	return ""
-}
-
-func (x *Signing) GetForkedOrigins() []string {
-	if x != nil {
-		return x.ForkedOrigins
-	}
-	return nil
-}
-
 // The configuration of a node's persistent log.
 type NodeStorage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1848,7 +1779,7 @@ type NodeStorage struct {
 
 func (x *NodeStorage) Reset() {
 	*x = NodeStorage{}
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1860,7 +1791,7 @@ func (x *NodeStorage) String() string {
 func (*NodeStorage) ProtoMessage() {}
 
 func (x *NodeStorage) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[13]
+	mi := &file_peerster_v1_node_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1873,7 +1804,7 @@ func (x *NodeStorage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStorage.ProtoReflect.Descriptor instead.
 func (*NodeStorage) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NodeStorage) GetDataDirectory() string {
@@ -1931,7 +1862,7 @@ type SendMessageRequest struct {
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +1874,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[14]
+	mi := &file_peerster_v1_node_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +1887,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SendMessageRequest) GetText() string {
@@ -2025,7 +1956,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2037,7 +1968,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[15]
+	mi := &file_peerster_v1_node_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2050,7 +1981,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SendMessageResponse) GetOrigin() string {
@@ -2106,7 +2037,7 @@ type BatchSendMessagesRequest struct {
 
 func (x *BatchSendMessagesRequest) Reset() {
 	*x = BatchSendMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2118,7 +2049,7 @@ func (x *BatchSendMessagesRequest) String() string {
 func (*BatchSendMessagesRequest) ProtoMessage() {}
 
 func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[16]
+	mi := &file_peerster_v1_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2131,7 +2062,7 @@ func (x *BatchSendMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchSendMessagesRequest) GetTexts() []string {
@@ -2195,7 +2126,7 @@ type BatchSendMessagesResponse struct {
 
 func (x *BatchSendMessagesResponse) Reset() {
 	*x = BatchSendMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2138,7 @@ func (x *BatchSendMessagesResponse) String() string {
 func (*BatchSendMessagesResponse) ProtoMessage() {}
 
 func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[17]
+	mi := &file_peerster_v1_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2151,7 @@ func (x *BatchSendMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchSendMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchSendMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchSendMessagesResponse) GetOrigin() string {
@@ -2278,7 +2209,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2290,7 +2221,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[18]
+	mi := &file_peerster_v1_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2303,7 +2234,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MessageFilter) GetOrigin() string {
@@ -2357,7 +2288,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2369,7 +2300,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[19]
+	mi := &file_peerster_v1_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2382,7 +2313,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListMessagesRequest) GetPageSize() int32 {
@@ -2440,7 +2371,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2452,7 +2383,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[20]
+	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2465,7 +2396,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*NodeMessage {
@@ -2519,7 +2450,7 @@ type WatchRumorsRequest struct {
 
 func (x *WatchRumorsRequest) Reset() {
 	*x = WatchRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2462,7 @@ func (x *WatchRumorsRequest) String() string {
 func (*WatchRumorsRequest) ProtoMessage() {}
 
 func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[21]
+	mi := &file_peerster_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2475,7 @@ func (x *WatchRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsRequest.ProtoReflect.Descriptor instead.
 func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRumorsRequest) GetResumeToken() string {
@@ -2601,7 +2532,7 @@ type WatchRumorsResponse struct {
 
 func (x *WatchRumorsResponse) Reset() {
 	*x = WatchRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2613,7 +2544,7 @@ func (x *WatchRumorsResponse) String() string {
 func (*WatchRumorsResponse) ProtoMessage() {}
 
 func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[22]
+	mi := &file_peerster_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2626,7 +2557,7 @@ func (x *WatchRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRumorsResponse.ProtoReflect.Descriptor instead.
 func (*WatchRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchRumorsResponse) GetEvent() isWatchRumorsResponse_Event {
@@ -2711,7 +2642,7 @@ type Subscribed struct {
 
 func (x *Subscribed) Reset() {
 	*x = Subscribed{}
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2723,7 +2654,7 @@ func (x *Subscribed) String() string {
 func (*Subscribed) ProtoMessage() {}
 
 func (x *Subscribed) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[23]
+	mi := &file_peerster_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2736,7 +2667,7 @@ func (x *Subscribed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
 func (*Subscribed) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Subscribed) GetLogReset() bool {
@@ -2765,7 +2696,7 @@ type MessageBatch struct {
 
 func (x *MessageBatch) Reset() {
 	*x = MessageBatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2777,7 +2708,7 @@ func (x *MessageBatch) String() string {
 func (*MessageBatch) ProtoMessage() {}
 
 func (x *MessageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[24]
+	mi := &file_peerster_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2790,7 +2721,7 @@ func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
 func (*MessageBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MessageBatch) GetMessages() []*NodeMessage {
@@ -2809,7 +2740,7 @@ type WatchProgress struct {
 
 func (x *WatchProgress) Reset() {
 	*x = WatchProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2821,7 +2752,7 @@ func (x *WatchProgress) String() string {
 func (*WatchProgress) ProtoMessage() {}
 
 func (x *WatchProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[25]
+	mi := &file_peerster_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2834,7 +2765,7 @@ func (x *WatchProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchProgress.ProtoReflect.Descriptor instead.
 func (*WatchProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 // Request message for NodeService.AddPeer.
@@ -2848,7 +2779,7 @@ type AddPeerRequest struct {
 
 func (x *AddPeerRequest) Reset() {
 	*x = AddPeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +2791,7 @@ func (x *AddPeerRequest) String() string {
 func (*AddPeerRequest) ProtoMessage() {}
 
 func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[26]
+	mi := &file_peerster_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +2804,7 @@ func (x *AddPeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerRequest.ProtoReflect.Descriptor instead.
 func (*AddPeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AddPeerRequest) GetAddress() string {
@@ -2894,7 +2825,7 @@ type AddPeerResponse struct {
 
 func (x *AddPeerResponse) Reset() {
 	*x = AddPeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +2837,7 @@ func (x *AddPeerResponse) String() string {
 func (*AddPeerResponse) ProtoMessage() {}
 
 func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[27]
+	mi := &file_peerster_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +2850,7 @@ func (x *AddPeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddPeerResponse.ProtoReflect.Descriptor instead.
 func (*AddPeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AddPeerResponse) GetPeer() *Peer {
@@ -2940,7 +2871,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2952,7 +2883,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[28]
+	mi := &file_peerster_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2965,7 +2896,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -2984,7 +2915,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +2927,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[29]
+	mi := &file_peerster_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +2940,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 // Request message for NodeService.ListPeers.
@@ -3026,7 +2957,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3038,7 +2969,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[30]
+	mi := &file_peerster_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3051,7 +2982,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -3081,7 +3012,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3093,7 +3024,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3106,7 +3037,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -3145,7 +3076,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3088,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3101,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Peer) GetAddress() string {
@@ -3243,7 +3174,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3255,7 +3186,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3268,7 +3199,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Member) GetName() string {
@@ -3347,7 +3278,7 @@ type MemberFilter struct {
 
 func (x *MemberFilter) Reset() {
 	*x = MemberFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3359,7 +3290,7 @@ func (x *MemberFilter) String() string {
 func (*MemberFilter) ProtoMessage() {}
 
 func (x *MemberFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3372,7 +3303,7 @@ func (x *MemberFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberFilter.ProtoReflect.Descriptor instead.
 func (*MemberFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *MemberFilter) GetStates() []MemberState {
@@ -3411,7 +3342,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3354,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3367,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListMembersRequest) GetPageSize() int32 {
@@ -3489,7 +3420,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3501,7 +3432,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3514,7 +3445,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -3547,7 +3478,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3490,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3503,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 // Response message for NodeService.WatchMembers.
@@ -3595,7 +3526,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3607,7 +3538,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3620,7 +3551,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WatchMembersResponse) GetEvent() isWatchMembersResponse_Event {
@@ -3695,7 +3626,7 @@ type MemberSnapshot struct {
 
 func (x *MemberSnapshot) Reset() {
 	*x = MemberSnapshot{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3707,7 +3638,7 @@ func (x *MemberSnapshot) String() string {
 func (*MemberSnapshot) ProtoMessage() {}
 
 func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3720,7 +3651,7 @@ func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSnapshot.ProtoReflect.Descriptor instead.
 func (*MemberSnapshot) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *MemberSnapshot) GetMembers() []*Member {
@@ -3752,7 +3683,7 @@ type MemberChange struct {
 
 func (x *MemberChange) Reset() {
 	*x = MemberChange{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +3695,7 @@ func (x *MemberChange) String() string {
 func (*MemberChange) ProtoMessage() {}
 
 func (x *MemberChange) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3708,7 @@ func (x *MemberChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChange.ProtoReflect.Descriptor instead.
 func (*MemberChange) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *MemberChange) GetMember() *Member {
@@ -3817,7 +3748,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3829,7 +3760,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3842,7 +3773,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -3871,7 +3802,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3814,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +3827,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JoinResponse) GetReachedAddresses() []string {
@@ -3921,7 +3852,7 @@ type UpdateTagsRequest struct {
 
 func (x *UpdateTagsRequest) Reset() {
 	*x = UpdateTagsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3933,7 +3864,7 @@ func (x *UpdateTagsRequest) String() string {
 func (*UpdateTagsRequest) ProtoMessage() {}
 
 func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3946,7 +3877,7 @@ func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTagsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UpdateTagsRequest) GetTags() map[string]string {
@@ -3974,7 +3905,7 @@ type UpdateTagsResponse struct {
 
 func (x *UpdateTagsResponse) Reset() {
 	*x = UpdateTagsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +3917,7 @@ func (x *UpdateTagsResponse) String() string {
 func (*UpdateTagsResponse) ProtoMessage() {}
 
 func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +3930,7 @@ func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTagsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UpdateTagsResponse) GetTags() map[string]string {
@@ -4028,7 +3959,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4040,7 +3971,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4053,7 +3984,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -4094,7 +4025,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4106,7 +4037,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4119,7 +4050,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -4193,7 +4124,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4205,7 +4136,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4218,7 +4149,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -4247,7 +4178,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4259,7 +4190,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4272,7 +4203,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -4324,7 +4255,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4336,7 +4267,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4349,7 +4280,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -4377,7 +4308,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4389,7 +4320,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4402,7 +4333,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -4421,7 +4352,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4433,7 +4364,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4446,7 +4377,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -4463,7 +4394,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4475,7 +4406,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4488,7 +4419,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -4518,7 +4449,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4530,7 +4461,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4543,7 +4474,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -4569,7 +4500,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4581,7 +4512,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4594,7 +4525,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -4606,7 +4537,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4618,7 +4549,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4631,7 +4562,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 // An entry in a node's routing table.
@@ -4651,7 +4582,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4663,7 +4594,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4676,7 +4607,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Route) GetDestination() string {
@@ -4718,7 +4649,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4730,7 +4661,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4743,7 +4674,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -4818,7 +4749,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4830,7 +4761,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4843,7 +4774,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -4873,7 +4804,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4885,7 +4816,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4898,7 +4829,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *NodeFile) GetName() string {
@@ -4950,7 +4881,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4962,7 +4893,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4975,7 +4906,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -5005,7 +4936,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5017,7 +4948,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5030,7 +4961,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -5063,7 +4994,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5075,7 +5006,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5088,7 +5019,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5129,7 +5060,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5141,7 +5072,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5154,7 +5085,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5227,7 +5158,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5239,7 +5170,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5252,7 +5183,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -5281,7 +5212,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5293,7 +5224,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5306,7 +5237,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -5359,7 +5290,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5371,7 +5302,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5384,7 +5315,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -5419,7 +5350,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5431,7 +5362,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5444,7 +5375,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -5465,7 +5396,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5477,7 +5408,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5490,7 +5421,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -5511,7 +5442,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5523,7 +5454,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5536,7 +5467,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -5555,7 +5486,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5567,7 +5498,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5580,7 +5511,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -5597,7 +5528,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5609,7 +5540,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5622,7 +5553,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -5648,7 +5579,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +5591,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +5604,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -5685,7 +5616,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5697,7 +5628,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5710,7 +5641,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -5724,7 +5655,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5736,7 +5667,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5749,7 +5680,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -5773,7 +5704,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5785,7 +5716,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5798,7 +5729,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -5826,7 +5757,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5838,7 +5769,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5851,7 +5782,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -5872,7 +5803,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5884,7 +5815,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5897,7 +5828,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -5924,7 +5855,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5936,7 +5867,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5949,7 +5880,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6068,7 +5999,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6080,7 +6011,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6093,7 +6024,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -6266,7 +6197,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6278,7 +6209,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6291,7 +6222,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 // Response message for NodeService.Shutdown.
@@ -6303,7 +6234,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6315,7 +6246,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6328,7 +6259,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -6388,7 +6319,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eGetNodeRequest\"N\n" +
 	"\x0fGetNodeResponse\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\x97\x06\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xf6\x05\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -6404,8 +6335,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fresume_token\x18\n" +
 	" \x01(\tR\vresumeToken\x12#\n" +
 	"\roldest_offset\x18\v \x01(\x04R\foldestOffset\x122\n" +
-	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12.\n" +
-	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\x12\x18\n" +
+	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12\x18\n" +
 	"\acluster\x18\x14 \x01(\tR\acluster\x125\n" +
 	"\x06stalls\x18\x15 \x03(\v2\x1d.peerster.v1.ReplicationStallR\x06stalls\x12>\n" +
 	"\n" +
@@ -6413,7 +6343,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"membership\x12\x1c\n" +
 	"\tencrypted\x18\x17 \x01(\bR\tencrypted\x12=\n" +
 	"\fcurrent_time\x18\x18 \x01(\v2\x1a.google.protobuf.TimestampR\vcurrentTime\x12#\n" +
-	"\rnewest_offset\x18\x19 \x01(\x04R\fnewestOffset\"\xac\x02\n" +
+	"\rnewest_offset\x18\x19 \x01(\x04R\fnewestOffsetJ\x04\b\r\x10\x0eR\asigning\"\xac\x02\n" +
 	"\x11MembershipSummary\x12\x16\n" +
 	"\x06joined\x18\x01 \x01(\bR\x06joined\x12\x1f\n" +
 	"\valive_count\x18\x02 \x01(\rR\n" +
@@ -6436,11 +6366,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bduration\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x14\n" +
 	"\x05cause\x18\a \x01(\tR\x05cause\x12 \n" +
 	"\vdescription\x18\b \x01(\tR\vdescriptionB\b\n" +
-	"\x06_epoch\"O\n" +
-	"\aSigning\x12\x1d\n" +
-	"\n" +
-	"public_key\x18\x01 \x01(\tR\tpublicKey\x12%\n" +
-	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"|\n" +
+	"\x06_epoch\"|\n" +
 	"\vNodeStorage\x12%\n" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
 	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\x12\x12\n" +
@@ -6785,7 +6711,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
 	"\x1bSEARCH_END_REASON_EXHAUSTED\x10\x02\x12\x1e\n" +
-	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xc6\x05\n" +
+	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xc8\x05\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11EVENT_KIND_CLIENT\x10\x01\x12\x15\n" +
@@ -6809,12 +6735,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x10EVENT_KIND_FOUND\x10\x12\x12\x1e\n" +
 	"\x1aEVENT_KIND_SEARCH_FINISHED\x10\x13\x12\x1b\n" +
 	"\x17EVENT_KIND_SEARCH_ENDED\x10\x14\x12\x1c\n" +
-	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
-	"\x11EVENT_KIND_FORKED\x10\x16\x12\x1b\n" +
+	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x1b\n" +
 	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
 	"\x0eEVENT_KIND_GAP\x10\x18\x12\x15\n" +
 	"\x11EVENT_KIND_MEMBER\x10\x19\x12\x1b\n" +
-	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\xce\x10\n" +
+	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a\"\x04\b\x16\x10\x16*\x11EVENT_KIND_FORKED2\xce\x10\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
@@ -6861,7 +6786,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
@@ -6884,219 +6809,217 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*Node)(nil),                      // 18: peerster.v1.Node
 	(*MembershipSummary)(nil),         // 19: peerster.v1.MembershipSummary
 	(*ReplicationStall)(nil),          // 20: peerster.v1.ReplicationStall
-	(*Signing)(nil),                   // 21: peerster.v1.Signing
-	(*NodeStorage)(nil),               // 22: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),        // 23: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),       // 24: peerster.v1.SendMessageResponse
-	(*BatchSendMessagesRequest)(nil),  // 25: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil), // 26: peerster.v1.BatchSendMessagesResponse
-	(*MessageFilter)(nil),             // 27: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),       // 28: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 29: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),        // 30: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),       // 31: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),                // 32: peerster.v1.Subscribed
-	(*MessageBatch)(nil),              // 33: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),             // 34: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),            // 35: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),           // 36: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),         // 37: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),        // 38: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),          // 39: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),         // 40: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                      // 41: peerster.v1.Peer
-	(*Member)(nil),                    // 42: peerster.v1.Member
-	(*MemberFilter)(nil),              // 43: peerster.v1.MemberFilter
-	(*ListMembersRequest)(nil),        // 44: peerster.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),       // 45: peerster.v1.ListMembersResponse
-	(*WatchMembersRequest)(nil),       // 46: peerster.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),      // 47: peerster.v1.WatchMembersResponse
-	(*MemberSnapshot)(nil),            // 48: peerster.v1.MemberSnapshot
-	(*MemberChange)(nil),              // 49: peerster.v1.MemberChange
-	(*JoinRequest)(nil),               // 50: peerster.v1.JoinRequest
-	(*JoinResponse)(nil),              // 51: peerster.v1.JoinResponse
-	(*UpdateTagsRequest)(nil),         // 52: peerster.v1.UpdateTagsRequest
-	(*UpdateTagsResponse)(nil),        // 53: peerster.v1.UpdateTagsResponse
-	(*SearchFilesRequest)(nil),        // 54: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 55: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 56: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 57: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 58: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 59: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 60: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 61: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 62: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 63: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 64: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 65: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 66: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 67: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 68: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 69: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 70: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 71: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 72: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 73: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 74: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 75: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 76: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 77: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 78: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 79: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),         // 80: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),        // 81: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),   // 82: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 83: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 84: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 85: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 86: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 87: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 88: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 89: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 90: peerster.v1.ShutdownResponse
-	nil,                               // 91: peerster.v1.MembershipSummary.TagsEntry
-	nil,                               // 92: peerster.v1.Member.TagsEntry
-	nil,                               // 93: peerster.v1.MemberFilter.TagsEntry
-	nil,                               // 94: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                               // 95: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*timestamppb.Timestamp)(nil),     // 96: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 97: google.protobuf.Duration
+	(*NodeStorage)(nil),               // 21: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),        // 22: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),       // 23: peerster.v1.SendMessageResponse
+	(*BatchSendMessagesRequest)(nil),  // 24: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil), // 25: peerster.v1.BatchSendMessagesResponse
+	(*MessageFilter)(nil),             // 26: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),       // 27: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 28: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),        // 29: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),       // 30: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),                // 31: peerster.v1.Subscribed
+	(*MessageBatch)(nil),              // 32: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),             // 33: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),            // 34: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),           // 35: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),         // 36: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),        // 37: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),          // 38: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),         // 39: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                      // 40: peerster.v1.Peer
+	(*Member)(nil),                    // 41: peerster.v1.Member
+	(*MemberFilter)(nil),              // 42: peerster.v1.MemberFilter
+	(*ListMembersRequest)(nil),        // 43: peerster.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),       // 44: peerster.v1.ListMembersResponse
+	(*WatchMembersRequest)(nil),       // 45: peerster.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),      // 46: peerster.v1.WatchMembersResponse
+	(*MemberSnapshot)(nil),            // 47: peerster.v1.MemberSnapshot
+	(*MemberChange)(nil),              // 48: peerster.v1.MemberChange
+	(*JoinRequest)(nil),               // 49: peerster.v1.JoinRequest
+	(*JoinResponse)(nil),              // 50: peerster.v1.JoinResponse
+	(*UpdateTagsRequest)(nil),         // 51: peerster.v1.UpdateTagsRequest
+	(*UpdateTagsResponse)(nil),        // 52: peerster.v1.UpdateTagsResponse
+	(*SearchFilesRequest)(nil),        // 53: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 54: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 55: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 56: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 57: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 58: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 59: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 60: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 61: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 62: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 63: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 64: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 65: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 66: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 67: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 68: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 69: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 70: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 71: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 72: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 73: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 74: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 75: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 76: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 77: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 78: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),         // 79: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),        // 80: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),   // 81: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 82: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 83: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 84: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 85: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 86: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 87: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 88: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 89: peerster.v1.ShutdownResponse
+	nil,                               // 90: peerster.v1.MembershipSummary.TagsEntry
+	nil,                               // 91: peerster.v1.Member.TagsEntry
+	nil,                               // 92: peerster.v1.MemberFilter.TagsEntry
+	nil,                               // 93: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                               // 94: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*timestamppb.Timestamp)(nil),     // 95: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 96: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	96,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	95,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	96,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	95,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	22,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	21,  // 11: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
-	20,  // 12: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
-	19,  // 13: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	96,  // 14: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	91,  // 15: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	97,  // 16: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
-	2,   // 17: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	97,  // 18: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	97,  // 19: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	0,   // 20: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	27,  // 21: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	97,  // 22: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	10,  // 23: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	27,  // 24: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	97,  // 25: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	32,  // 26: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	33,  // 27: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	34,  // 28: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	10,  // 29: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	41,  // 30: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	41,  // 31: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	96,  // 32: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	3,   // 33: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	4,   // 34: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	5,   // 35: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
-	6,   // 36: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	96,  // 37: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	92,  // 38: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
-	5,   // 39: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	93,  // 40: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	43,  // 41: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	97,  // 42: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	42,  // 43: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	48,  // 44: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	49,  // 45: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	42,  // 46: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	42,  // 47: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 48: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	96,  // 49: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	97,  // 50: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	94,  // 51: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	95,  // 52: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	56,  // 53: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	57,  // 54: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	58,  // 55: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	7,   // 56: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	65,  // 57: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	68,  // 58: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	68,  // 59: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	73,  // 60: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	74,  // 61: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	68,  // 62: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	75,  // 63: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	11,  // 64: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	11,  // 65: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	97,  // 66: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	11,  // 67: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 68: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	32,  // 69: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	88,  // 70: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	8,   // 71: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	96,  // 72: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	9,   // 73: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	11,  // 74: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	57,  // 75: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 76: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	16,  // 77: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	23,  // 78: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	25,  // 79: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	28,  // 80: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	30,  // 81: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	35,  // 82: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	37,  // 83: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	39,  // 84: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	44,  // 85: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	46,  // 86: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	50,  // 87: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	52,  // 88: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	54,  // 89: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	59,  // 90: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	61,  // 91: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	63,  // 92: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	66,  // 93: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	69,  // 94: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	71,  // 95: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	76,  // 96: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	78,  // 97: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	80,  // 98: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	82,  // 99: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	84,  // 100: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	86,  // 101: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	89,  // 102: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 103: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	24,  // 104: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	26,  // 105: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	29,  // 106: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	31,  // 107: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	36,  // 108: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	38,  // 109: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	40,  // 110: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	45,  // 111: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	47,  // 112: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	51,  // 113: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	53,  // 114: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	55,  // 115: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	60,  // 116: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	62,  // 117: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	64,  // 118: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	67,  // 119: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	70,  // 120: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	72,  // 121: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	77,  // 122: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	79,  // 123: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	81,  // 124: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	83,  // 125: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	85,  // 126: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	87,  // 127: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	90,  // 128: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	103, // [103:129] is the sub-list for method output_type
-	77,  // [77:103] is the sub-list for method input_type
-	77,  // [77:77] is the sub-list for extension type_name
-	77,  // [77:77] is the sub-list for extension extendee
-	0,   // [0:77] is the sub-list for field type_name
+	21,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	20,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
+	19,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
+	95,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	90,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	96,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	96,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	96,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	26,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	96,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	26,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	96,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	31,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	32,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	33,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	10,  // 28: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	40,  // 29: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	40,  // 30: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	95,  // 31: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 32: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 33: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	5,   // 34: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	6,   // 35: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	95,  // 36: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	91,  // 37: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	5,   // 38: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	92,  // 39: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	42,  // 40: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	96,  // 41: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	41,  // 42: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	47,  // 43: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	48,  // 44: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	41,  // 45: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	41,  // 46: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	6,   // 47: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	95,  // 48: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	96,  // 49: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	93,  // 50: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	94,  // 51: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	55,  // 52: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	56,  // 53: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	57,  // 54: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	7,   // 55: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	64,  // 56: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	67,  // 57: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	67,  // 58: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	72,  // 59: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	73,  // 60: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	67,  // 61: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	74,  // 62: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	11,  // 63: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	11,  // 64: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	96,  // 65: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	11,  // 66: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	8,   // 67: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	31,  // 68: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	87,  // 69: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	8,   // 70: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	95,  // 71: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	9,   // 72: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	11,  // 73: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	56,  // 74: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	7,   // 75: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	16,  // 76: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	22,  // 77: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	24,  // 78: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	27,  // 79: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	29,  // 80: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	34,  // 81: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	36,  // 82: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	38,  // 83: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	43,  // 84: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	45,  // 85: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	49,  // 86: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	51,  // 87: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	53,  // 88: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	58,  // 89: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	60,  // 90: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	62,  // 91: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	65,  // 92: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	68,  // 93: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	70,  // 94: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	75,  // 95: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	77,  // 96: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	79,  // 97: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	81,  // 98: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	83,  // 99: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	85,  // 100: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	88,  // 101: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 102: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	23,  // 103: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	25,  // 104: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	28,  // 105: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	30,  // 106: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	35,  // 107: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	37,  // 108: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	39,  // 109: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	44,  // 110: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	46,  // 111: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	50,  // 112: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	52,  // 113: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	54,  // 114: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	59,  // 115: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	61,  // 116: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	63,  // 117: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	66,  // 118: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	69,  // 119: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	71,  // 120: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	76,  // 121: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	78,  // 122: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	80,  // 123: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	82,  // 124: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	84,  // 125: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	86,  // 126: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	89,  // 127: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	102, // [102:128] is the sub-list for method output_type
+	76,  // [76:102] is the sub-list for method input_type
+	76,  // [76:76] is the sub-list for extension type_name
+	76,  // [76:76] is the sub-list for extension extendee
+	0,   // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -7108,46 +7031,46 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[5].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[11].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[13].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[14].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[15].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[17].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[22].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[16].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[21].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
 		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[38].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[37].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[46].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[45].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[57].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[56].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[63].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[62].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[78].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[77].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[79].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[78].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   87,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

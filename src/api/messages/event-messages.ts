@@ -50,7 +50,6 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   released: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: true }),
   collision: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
   'name-conflict': (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
-  forked: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
   mongering: (event) => ({ peer: formatAddress(event.to), ...rumorDetails(event) }),
   coin: (event) => ({
     peer: event.to === undefined ? '' : formatAddress(event.to),

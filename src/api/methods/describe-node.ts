@@ -2,7 +2,6 @@
 
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
-import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { splitOrigin } from '../../core/protocol/epoch.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
@@ -27,7 +26,7 @@ import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
-  const { log, strategyName, settings, signing, cluster } = control.query((node) => node);
+  const { log, strategyName, settings, cluster } = control.query((node) => node);
   return {
     ...getNodeIdentity(control),
     version,
@@ -40,7 +39,6 @@ export function describeNode(control: NodeControl, version: string): Node {
     oldestOffset: BigInt(log.oldest + 1),
     newestOffset: BigInt(log.end),
     currentTime: toTimestamp(control.wallTime(control.clock.now())),
-    signing: signing && { publicKey: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
     storage: describeStorage(control.storage),
     stalls: describeStalls(control),
     membership: describeMembership(control),

@@ -230,17 +230,6 @@ function parseOverride(text: string): FileOverride {
   return { name, value };
 }
 
-/** Parses the --set values of a command without a network file. Throws UsageError for a name that is not a setting. */
-export function parseSettingOverrides(texts: readonly string[]): ParsedOverrides['settings'] {
-  const { settings, overrides } = parseOverrides(texts);
-  const [other] = overrides;
-  if (other !== undefined)
-    throw new UsageError(
-      `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/reference/settings.md for the list of settings`,
-    );
-  return settings;
-}
-
 /**
  * Adds the modules of the custom strategies and their local imports to `sources`, with paths relative to `directory`.
  */

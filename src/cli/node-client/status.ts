@@ -103,7 +103,7 @@ function formatText(status: NodeStatus): string {
 
 function formatSummary(status: NodeStatus): string {
   const { info, uptimeSeconds, routeCount, messageCount } = status;
-  const { storage, signing } = info;
+  const { storage } = info;
   const rows: readonly (readonly [label: string, value: string])[] = [
     ['Name', info.name],
     ['Cluster', info.cluster || 'none (compatible with the EPFL course)'],
@@ -119,7 +119,6 @@ function formatSummary(status: NodeStatus): string {
         ? 'in memory'
         : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})${storage.full ? ', disk is full' : ''}`,
     ],
-    ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
     ['Peers', formatPeers(status)],
     ['Routes', formatNumber(routeCount)],
     ['Messages', formatNumber(messageCount)],

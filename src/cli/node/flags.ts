@@ -9,7 +9,7 @@ import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
+import { SETTING_NAMES, SIGNATURES_REMOVED, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
@@ -19,7 +19,7 @@ import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
-import { type Flag, type FlagGroups, type FlagValues, parseInteger } from '../go-flags.js';
+import { type Flag, type FlagGroups, type FlagValues, parseInteger, type RemovedFlags } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
 export const NODE_FLAG_GROUPS: FlagGroups = {
@@ -202,25 +202,6 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       description: 'directory for downloaded files',
     },
   ],
-  'Signing flags': [
-    {
-      name: 'sign',
-      description:
-        'sign outgoing messages and require valid signatures from nodes that sign theirs; same as -set=signatures=1',
-    },
-    {
-      name: 'sign-key',
-      placeholder: 'FILE',
-      description:
-        'private signing key file, created if missing (default: sign-key.pem in the data directory, or a temporary key if -data is not set)',
-    },
-    {
-      name: 'trusted-keys',
-      placeholder: 'FILE',
-      description:
-        'accept only messages signed with the public keys in this file; see "peerster keys" (default: trust the first key seen for each name)',
-    },
-  ],
   'Output and monitoring flags': [
     {
       name: 'output',
@@ -265,6 +246,12 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
 };
 
 export const NODE_FLAGS: readonly Flag[] = Object.values(NODE_FLAG_GROUPS).flat();
+
+export const REMOVED_NODE_FLAGS: RemovedFlags = {
+  sign: SIGNATURES_REMOVED,
+  'sign-key': SIGNATURES_REMOVED,
+  'trusted-keys': SIGNATURES_REMOVED,
+};
 
 export const NODE_USAGE = `Usage: peerster node [FLAGS]
 
@@ -371,10 +358,8 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     settings: {
       antiEntropy: parseSeconds('antiEntropy', values),
       routeRumorInterval: parseSeconds('rtimer', values),
-      ...(isSigning(values) && { signatures: 1 }),
       ...parseSettings(values.getAll('set')),
     },
-    signing: { key: toAbsolute(values.get('sign-key')), trustedKeys: toAbsolute(values.get('trusted-keys')) },
     seed: parseOptionalNumber('seed', values, Number.MAX_SAFE_INTEGER),
     directories: {
       shared: values.get('shared') as string,
@@ -488,11 +473,6 @@ function parseStrategy(values: FlagValues, fallback: string): string {
   return checked;
 }
 
-/** Reports whether signing is enabled. Setting -sign-key or -trusted-keys implies -sign. */
-function isSigning(values: FlagValues): boolean {
-  return values.isEnabled('sign') || values.get('sign-key') !== undefined || values.get('trusted-keys') !== undefined;
-}
-
 function toAbsolute(path: string | undefined): string | undefined {
   return path === undefined ? undefined : resolve(path);
 }
@@ -521,6 +501,7 @@ function parseSettingPair(pair: string): [string, number] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
     throw new UsageError(`invalid -set value "${pair}": must be NAME=VALUE, for example -set=coin=80%`);
+  if (name === 'signatures') throw new UsageError(`cannot use -set=${pair}: ${SIGNATURES_REMOVED}`);
   const setting = SETTING_NAMES.find((each) => each === name);
   // An unknown name is passed through, and the node rejects it at startup.
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))];

@@ -17,7 +17,6 @@ import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
-import { ImpliedRangeFetcher } from './implied-range-fetcher.js';
 import { type DeliveryListener, Sender } from './sender.js';
 import { fullStatusFor, offerHistory, probeUnvalidatedPeer } from './statuses.js';
 import { type Gap, MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
@@ -42,8 +41,6 @@ export class Delivery {
   private readonly acknowledgments: Acknowledgments;
   /** Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined;
-  /** Created when a peer first needs route rumors that a signed rumor skipped. */
-  fetcher: ImpliedRangeFetcher | undefined;
   private declined: DeclinedOrigins | undefined;
 
   constructor(
@@ -165,7 +162,6 @@ export class Delivery {
   /** Discards the rumors in flight and all other state of an origin, so that its slot can be reused. */
   removeOrigin(origin: Origin): void {
     for (const session of this.sender.sessions) session.removeOrigin(origin);
-    this.fetcher?.removeOrigin(origin);
   }
 
   /**
@@ -200,8 +196,6 @@ export class Delivery {
     // Most Statuses in a quiet network end here.
     if (neighbor.session === undefined && this.parts.vector.isFullVector(status)) return this.emitInSync(peer);
     const comparison = this.compare(status, peer);
-    if (comparison.implied !== undefined)
-      for (const origin of comparison.implied) (this.fetcher ??= new ImpliedRangeFetcher(this.parts)).fetch(origin);
     if (comparison.declined !== undefined) for (const origin of comparison.declined) this.onDeclined(origin, neighbor);
     if (comparison.discarded !== undefined) offerHistory(this.parts, comparison.discarded, peer);
     if (neighbor.session === undefined && comparison.isEqual) return comparison.isSampled ? [] : this.emitInSync(peer);

@@ -47,11 +47,9 @@ export class ReplicaTracker implements Timer {
   private readonly reported = new Set<Peer>();
   private readonly requests = new Set<PendingRequest>();
 
-  /** @param trustedKeys The list of trusted keys by name, if the node has one. */
   constructor(
     private readonly parts: NodeComponents,
     private readonly node: { readonly delivery: Delivery; nextId(origin: string): number },
-    private readonly trustedKeys: ReadonlyMap<string, Uint8Array> | undefined,
   ) {
     this.issuer = new ReceiptIssuer(parts);
   }
@@ -102,8 +100,7 @@ export class ReplicaTracker implements Timer {
   /** Records that the node named `holder` has stored the given messages. */
   onReceipt(ranges: readonly MessageRange[], holder: string, from: Peer): void {
     const { context, peers } = this.parts;
-    const isOutsider = this.trustedKeys?.has(holder) === false && !peers.isChosen(from);
-    if (holder === context.name || isOutsider || peers.isUnvalidated(from)) return;
+    if (holder === context.name || peers.isUnvalidated(from)) return;
     for (const request of this.requests)
       if (ranges.some((range) => isSameRange(range, request.range))) this.confirm(request, holder, from);
   }
@@ -147,8 +144,7 @@ export class ReplicaTracker implements Timer {
    * from a previous run, and show that the neighbor has other messages under this node's IDs.
    */
   private onCourseAcknowledgment(request: PendingRequest, { origin }: MessageRange, nextId: number, from: Peer): void {
-    const isOutsider = this.trustedKeys !== undefined && !this.parts.peers.isChosen(from);
-    if (isOutsider || nextId > this.node.nextId(origin)) request.confirmations.delete(from);
+    if (nextId > this.node.nextId(origin)) request.confirmations.delete(from);
     else this.confirm(request, from.port, from);
   }
 

@@ -121,12 +121,7 @@ export class Sender implements Timer {
     const { context, rumors, settings } = this.parts;
     const origin = rumors.find(rumor.origin);
     const session = origin && this.open(to);
-    if (origin === undefined || session === undefined || this.isMissingSignature(rumor, origin, to)) return false;
-    if (
-      origin.impliedRange !== undefined &&
-      rumor.id >= endOfSendableRange(this.parts, origin, session.nextIdOf(origin), to)
-    )
-      return false;
+    if (origin === undefined || session === undefined) return false;
     const nextId = (session.nextIds[origin.slot] ??= rumor.id);
     const transfer = session.transfers.get(origin);
     if (transfer !== undefined && transfer.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
@@ -210,7 +205,7 @@ export class Sender implements Timer {
     const end = endOfSendableRange(this.parts, origin, nextId, session.peer);
     if (nextId >= end || nextId < origin.firstRetainedId) return false;
     const lostBefore = now - this.retransmitTimeout(session);
-    for (let id = origin.skipImplied(nextId); id < end; id = origin.skipImplied(id + 1)) {
+    for (let id = nextId; id < end; id++) {
       const sentAt = transfer.sentAt(id);
       if (sentAt > lostBefore) continue;
       if (sentAt === Number.NEGATIVE_INFINITY && !this.hasWindowSpace(session) && !this.fillsGap(session, transfer, id))
@@ -222,36 +217,10 @@ export class Sender implements Timer {
       const rumor = origin.get(id);
       // The rumor is being read from disk. Try again shortly, in the same way as after a pause for the rate limit.
       if (rumor === undefined) session.isWaitingForPacer = true;
-      if (rumor === undefined || !this.sendMissingRumor(session, transfer, rumor)) break;
+      if (rumor === undefined || !this.monger(session, origin, rumor)) break;
+      if (session.state === 'catch-up') this.catchUp.spend(now, this.costOf(rumor, session));
     }
     return true;
-  }
-
-  /**
-   * Sends one rumor that the peer is missing. Route rumors are stored without their signatures, so a peer that verifies
-   * signatures would reject them. A route rumor is therefore preceded by the later signed rumor that authenticates it
-   * (K10 in docs/reference/protocol.md).
-   *
-   * The first rumor that a peer accepts decides whether the peer requires signatures from the origin (K6). A peer that
-   * has no rumor yet must therefore see neither a signed origin's bare route rumor nor an unsigned origin's forged
-   * signature first.
-   */
-  private sendMissingRumor(session: Session, transfer: Transfer, rumor: Rumor): boolean {
-    const { origin } = transfer;
-    const { now } = this.parts.context;
-    const isFirst = session.nextIdOf(origin) === 1;
-    const cover = isFirst && !origin.isSigned ? undefined : origin.findCoveringRumor(rumor);
-    if (cover !== undefined && transfer.sentAt(cover.id) <= now - this.retransmitTimeout(session))
-      this.monger(session, origin, cover);
-    if (isFirst && this.isMissingSignature(rumor, origin, session.peer)) return false;
-    if (!this.monger(session, origin, rumor)) return false;
-    if (session.state === 'catch-up') this.catchUp.spend(now, this.costOf(rumor, session));
-    return true;
-  }
-
-  /** Returns whether a rumor is a signed origin's route rumor without its signature, and the peer would verify it. */
-  private isMissingSignature({ text, raw }: Rumor, { isSigned }: Origin, peer: Peer): boolean {
-    return isSigned && text === '' && raw === undefined && this.parts.peers.hasCapability(peer, Capability.signatures);
   }
 
   // Flow control.
@@ -270,10 +239,7 @@ export class Sender implements Timer {
 
   private windowOf(session: Session): number {
     const { settings, peers } = this.parts;
-    if (!peers.hasCapability(session.peer, Capability.bundles)) return settings.sendWindow;
-    return settings.signatures === 0
-      ? settings.bundleWindow
-      : Math.ceil(settings.bundleWindow * SIGNED_WINDOW_FRACTION);
+    return peers.hasCapability(session.peer, Capability.bundles) ? settings.bundleWindow : settings.sendWindow;
   }
 
   /**
@@ -503,9 +469,3 @@ const IDLE_TIMEOUT_MS = 5_000;
  * anti-entropy may send additional Statuses to the peer.
  */
 const SILENT_IDLE_TIMEOUT_MS = 60_000;
-
-/**
- * Fraction of `bundleWindow` that is used when rumors are signed. Signed rumors need more than twice as many datagrams,
- * and all datagrams in flight must fit in the peer's receive buffer.
- */
-const SIGNED_WINDOW_FRACTION = 0.4;

@@ -18,12 +18,10 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 export const STALL_CAUSES = {
   'not-received':
     "the peer's Statuses arrive but the message does not; check for a path that drops large datagrams or all traffic to the peer, and whether a course node still stores the message",
-  'history-unavailable':
-    'the peer has discarded the message, and this node may not skip it; add the peer with -peers, or check that it still has a signed message from the origin',
+  'history-unavailable': 'the peer has discarded the message, and this node may not skip it; add the peer with -peers',
   'peer-unreachable': 'the peer has stopped responding, and no other peer has supplied the message',
   'origins-full': "this node's table of origins is full; check for a peer that forges node names",
   storage: "this node's disk is full or is not keeping up",
-  signature: 'the message has no valid signature; check that the origin uses -sign, its usual key, and a trusted key',
   rejected: 'this node drops the message; see the drop counters, or use -log-level=debug',
 } as const;
 export type StallCause = keyof typeof STALL_CAUSES;
@@ -31,9 +29,6 @@ export type StallCause = keyof typeof STALL_CAUSES;
 const CAUSE_BY_DROP_REASON: Partial<Record<DropReason, StallCause>> = {
   'origins-full': 'origins-full',
   busy: 'storage',
-  unsigned: 'signature',
-  forged: 'signature',
-  forked: 'signature',
 };
 
 /** An origin on which this node stays behind a peer without progress. */

@@ -35,7 +35,7 @@ export function challengeStatusFor(parts: NodeComponents, peer: Peer): Status {
  * first ID of the origin that the peer is missing.
  */
 export function endOfSendableRange({ peers }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
-  return origin.sendableEnd(from, peers.dialect(peer), peers.hasCapability(peer, Capability.signatures));
+  return origin.sendableEnd(from, peers.dialect(peer));
 }
 
 /** Returns the IDs of an origin that this node can send to a peer that wants the rumors from `wantedId` on. */
@@ -44,7 +44,7 @@ export function describeHistory(parts: NodeComponents, name: string, wantedId: n
   const firstId = origin?.firstRetainedId ?? 1;
   const end = origin === undefined ? 1 : endOfSendableRange(parts, origin, Math.max(firstId, wantedId), peer);
   const publishedAt = origin && parts.rumors.expiry?.publishedAt(origin);
-  return { origin: name, firstId, nextId: Math.max(firstId, end), anchor: undefined, publishedAt };
+  return { origin: name, firstId, nextId: Math.max(firstId, end), publishedAt };
 }
 
 /**

@@ -32,8 +32,6 @@ export class VectorComparison {
   behindCount = 0;
   /** This node's version vector entries for the origins on which the peer is ahead. */
   readonly ahead: Want[] = [];
-  /** The origins for which the peer is missing route rumors that this node has not received (`Origin.impliedRange`). */
-  implied: Origin[] | undefined;
   /** The origins that the Status declines, if any. */
   declined: Set<Origin> | undefined;
   /** Whether only a sample of the origins that the Status omits was compared, to save CPU time. */
@@ -86,17 +84,9 @@ export class VectorComparison {
   private addBehind(origin: Origin, from: number): void {
     if (from < origin.firstRetainedId) return void (this.discarded ??= []).push(origin);
     const count = endOfSendableRange(this.parts, origin, from, this.from) - from;
-    // A signed rumor has skipped many route rumor IDs. A peer that does not verify signatures would first need all of
-    // those route rumors (K14).
-    if (origin.impliedRange !== undefined && from < origin.impliedRange.to) {
-      if (count <= 0) this.parts.rumors.withheld ??= { origin: origin.name, peer: this.from };
-      // A peer that verifies signatures lists such an ID if it is fetching the route rumors for another node.
-      if (count <= 0 || (this.status.scope.kind === 'listed' && from > 1 && from >= origin.impliedRange.from))
-        (this.implied ??= []).push(origin);
-    }
     if (count <= 0) return;
     this.behind.push({ origin, from });
-    this.behindCount += origin.impliedRange === undefined ? count : 1;
+    this.behindCount += count;
   }
 }
 

@@ -10,7 +10,7 @@ import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { PeersterError } from '../protocol/errors.js';
 import type { Packet, Status } from '../protocol/packet.js';
-import type { DurableLog, IdRange, LogEntry, RestoredOrigin } from '../rumors/log.js';
+import type { DurableLog, LogEntry, RestoredOrigin } from '../rumors/log.js';
 
 interface DelayedPacket {
   readonly packet: Packet;
@@ -60,10 +60,6 @@ export class DurabilityGate implements DurableLog {
 
   onConflict(): void {
     this.log.onConflict();
-  }
-
-  persistImpliedRange(origin: string, range: IdRange): void {
-    this.log.persistImpliedRange(origin, range);
   }
 
   persistOrigin(origin: RestoredOrigin): void {

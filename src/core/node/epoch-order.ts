@@ -35,7 +35,7 @@ interface HeldMessage {
 
 interface EpochOrderHost {
   /** Processes a message again that no longer has to wait. */
-  resume(rumor: Rumor, from: Peer): void;
+  handle(rumor: Rumor, from: Peer): void;
   /** Skips the missing rumors of a previous epoch. Returns false if the origin table has no room for the epoch. */
   skip(origin: string, link: PreviousEpoch, from: Peer): boolean;
 }
@@ -51,7 +51,7 @@ export class EpochOrder implements Timer {
     private readonly host: EpochOrderHost,
   ) {}
 
-  /** Holds an authentic rumor if it must wait for the previous epoch. Returns whether the rumor is held. */
+  /** Holds a rumor if it must wait for the previous epoch. Returns whether the rumor is held. */
   hold(rumor: Rumor, from: Peer): boolean {
     const link = rumor.cluster?.previous;
     if (link === undefined || rumor.id < this.nextIdOf(rumor.origin)) return false;
@@ -90,7 +90,7 @@ export class EpochOrder implements Timer {
       for (const { rumor, from, previous, link } of [...this.held.values()]) {
         if (this.nextIdOf(previous) <= link.lastId) continue;
         this.held.delete(rumor.origin);
-        this.host.resume(rumor, from);
+        this.host.handle(rumor, from);
       }
     }
   }
@@ -131,7 +131,7 @@ export class EpochOrder implements Timer {
     this.held.delete(rumor.origin);
     const { context, peers } = this.parts;
     if (!peers.isValidated(from)) context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
-    else if (this.host.skip(previous, link, from)) this.host.resume(rumor, from);
+    else if (this.host.skip(previous, link, from)) this.host.handle(rumor, from);
   }
 
   /** Asks the neighbors for their next IDs. An answer that is ahead makes the delivery layer request the rumors. */

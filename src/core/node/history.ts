@@ -11,8 +11,7 @@
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.
 //
-// A gap is irreversible, so it needs evidence. For a signed origin, the evidence is an anchor, which is a validly
-// signed rumor at which the hash chain restarts. Otherwise it is the word of a configured peer or a cluster member.
+// A gap is irreversible, so only the word of a configured peer or a cluster member can cause one.
 //
 // A node that joins without the full history (join.ts) uses the same mechanism, but starts in the fetch phase.
 
@@ -30,14 +29,11 @@ import {
   type HistoryRange,
   historyStatus,
   MAX_HISTORY_RANGES,
-  type Rumor,
   type Want,
   want,
 } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
-import { findAnchor } from '../rumors/anchors.js';
 import type { Origin } from '../rumors/origin.js';
-import type { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { JoinOrder } from './join-order.js';
@@ -75,11 +71,9 @@ export class History implements Timer {
   /** The value of `RumorStore.version` at the last call of `release`. */
   private releasedVersion = -1;
 
-  /** @param verifier Undefined if this node does not verify signatures. */
   constructor(
     private readonly parts: NodeComponents,
     private readonly node: HistoryHost,
-    private readonly verifier: RumorVerifier | undefined,
   ) {}
 
   receive({ kind, ranges, after, age }: HistoryMessage, from: Peer): void {
@@ -91,9 +85,8 @@ export class History implements Timer {
 
   /** Skips an origin's rumors below `wantedId`, which the node does not want. `from` has reported that they exist. */
   decline(origin: Origin, wantedId: number, from: Peer): void {
-    // Only the reply to a fetch shows whether the origin is signed, and when it expires.
-    if (this.verifier === undefined && this.parts.cluster === undefined)
-      return this.node.skipOrigin(origin, wantedId, 'declined', from);
+    // Only the reply to a fetch shows when the origin expires.
+    if (this.parts.cluster === undefined) return this.node.skipOrigin(origin, wantedId, 'declined', from);
     const wait = this.open(origin.name, wantedId);
     const { now } = this.parts.context;
     wait.fetchingSince = now;
@@ -132,7 +125,7 @@ export class History implements Timer {
     return wait !== undefined && reasonOf(wait) === 'declined';
   }
 
-  /** Returns whether a peer's word is enough to skip unsigned rumors. */
+  /** Returns whether a peer's word is enough to skip rumors. */
   isBelieved(peer: Peer): boolean {
     const { peers, cluster } = this.parts;
     return peers.isConfigured(peer) || (cluster !== undefined && peers.isValidated(peer));
@@ -164,16 +157,10 @@ export class History implements Timer {
   }
 
   private onFetch({ origin: name, firstId: wantedId }: HistoryRange, from: Peer): void {
-    const { rumors, peers } = this.parts;
     const range = describeHistory(this.parts, name, wantedId, from);
-    const origin = rumors.find(name);
-    const needsAnchor = origin !== undefined && peers.hasCapability(from, Capability.signatures);
-    const found = needsAnchor ? findAnchor(origin, wantedId) : undefined;
-    // A reply without an anchor would suggest that the origin is unsigned. The peer repeats its request.
-    if (found === 'loading') return;
-    const anchor = found !== undefined && covers(range, found.id) ? found : undefined;
-    this.send('start', [{ ...range, anchor }], from);
-    const firstId = anchor === undefined ? Math.max(wantedId, range.firstId) : anchor.id + 1;
+    const origin = this.parts.rumors.find(name);
+    this.send('start', [range], from);
+    const firstId = Math.max(wantedId, range.firstId);
     if (origin === undefined || firstId >= range.nextId) return;
     this.node.delivery.forgetSent(origin, from);
     this.sendFrom(name, firstId, from);
@@ -196,7 +183,7 @@ export class History implements Timer {
       return context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
     if (wait.answers.size >= peers.count)
       for (const peer of wait.answers.keys()) if (!peers.has(peer)) wait.answers.delete(peer);
-    // An unsolicited offer must not replace the anchor that a fetch has returned.
+    // An unsolicited offer must not replace the reply to a fetch.
     const previous = wait.answers.get(from);
     if (isFetched || previous?.isFetched !== true || wait.fetchingSince === undefined)
       wait.answers.set(from, { ...range, peer: from, at: context.now, isFetched });
@@ -205,7 +192,7 @@ export class History implements Timer {
 
   /** Returns whether an offer shows that rumors are missing for good, and is credible enough to act on. */
   private mayOpen({ origin, firstId, nextId, publishedAt }: HistoryRange, from: Peer): boolean {
-    const { context, peers, rumors, cluster } = this.parts;
+    const { context, rumors, cluster } = this.parts;
     // In a cluster, no peer can be ahead on this node's current epoch.
     if (cluster !== undefined && origin === context.origin) return false;
     const isBelieved = this.isBelieved(from);
@@ -215,12 +202,12 @@ export class History implements Timer {
       firstId > 1 && isUnknown && isBelieved && rumors.expiry?.refuses(origin, nextId, publishedAt) === true;
     if (isExpired || (firstId > 1 && isUnknown && rumors.declines(origin, nextId))) return this.refuse(origin, from);
     if (firstId <= this.nextIdOf(origin)) return false;
-    if (!isBelieved && (this.verifier === undefined || peers.isUnvalidated(from))) {
+    if (!isBelieved) {
       context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
       return false;
     }
     if (isUnknown && !rumors.wantsOrigin(origin, nextId, from)) return false;
-    if (this.waits.size < (isBelieved ? LIMITS.historyWaits : LIMITS.historyWaits / 2)) return true;
+    if (this.waits.size < LIMITS.historyWaits) return true;
     context.outbox.onLimit?.('historyWaits');
     return false;
   }
@@ -327,7 +314,6 @@ export class History implements Timer {
     origin,
     firstId: wantedId,
     nextId: wantedId,
-    anchor: undefined,
     publishedAt: undefined,
   });
 
@@ -335,46 +321,23 @@ export class History implements Timer {
 
   /** Ends a wait, and skips if the evidence suffices. Otherwise, a later offer opens a new wait. */
   private finish(wait: Wait, sources: readonly Answer[]): void {
-    const { verifier } = this;
     this.waits.delete(wait.origin);
-    const fetched = sources.filter(({ isFetched }) => isFetched);
-    const believed = fetched.filter(({ peer }) => this.isBelieved(peer));
-    // Until the origin's key is known, anyone can sign in its name. The believed peers then take precedence.
-    const witnesses = believed.length > 0 && verifier?.isKeyKnown(wait.origin) !== true ? believed : fetched;
-    const anchors = witnesses.flatMap(({ anchor, peer }) => (anchor === undefined ? [] : [{ anchor, peer }]));
-    if (
-      verifier?.isSigned(
-        wait.origin,
-        anchors.map(({ anchor }) => anchor),
-      ) === true
-    ) {
-      const lowest = anchors
-        .sort((a, b) => a.anchor.id - b.anchor.id)
-        .find(({ anchor, peer }) => anchor.id >= wait.missingId && verifier.checkAnchor(anchor, peer));
-      if (lowest !== undefined) this.skipToAnchor(wait, lowest.anchor, lowest.peer, verifier);
-    } else if (believed[0] !== undefined) {
-      // A lower start needs no evidence, because it only makes the gap smaller.
-      const lowest = sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
-      this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowest, believed[0].peer);
-    }
+    const witness = sources.find(({ isFetched, peer }) => isFetched && this.isBelieved(peer));
+    if (witness === undefined) return;
+    // A lower start needs no evidence, because it only makes the gap smaller.
+    const lowest = sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
+    this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowest, witness);
     if (this.nextIdOf(wait.origin) > wait.missingId) this.announce([wait.origin]);
   }
 
-  private skipToAnchor(wait: Wait, anchor: Rumor, from: Peer, verifier: RumorVerifier): void {
-    // An anchor that directly precedes the wanted rumors only starts the chain, and is itself part of the gap.
-    const isDeclined = anchor.id === wait.wantedId - 1;
-    if (this.skip(wait, isDeclined ? wait.wantedId : anchor.id, from)) verifier.restartChain(anchor, from, !isDeclined);
-  }
-
-  /** Skips to `nextId`. Returns false if the node has no room for the origin or for the log entry. */
-  private skip(wait: Wait, nextId: number, from: Peer): boolean {
+  /** Skips to `nextId`, unless the node has no room for the origin or for the log entry. */
+  private skip(wait: Wait, nextId: number, { peer, publishedAt }: Answer): void {
     const { rumors } = this.parts;
-    const origin = rumors.log.durable?.isBacklogFull === true ? undefined : rumors.getOrAddOrigin(wait.origin, from);
-    if (origin === undefined) return false;
+    const origin = rumors.log.durable?.isBacklogFull === true ? undefined : rumors.getOrAddOrigin(wait.origin, peer);
+    if (origin === undefined) return;
     // Without the time, an origin whose messages are all gone would start to age again at every node that joins.
-    rumors.expiry?.record(origin, wait.answers.get(from)?.publishedAt);
-    this.node.skipOrigin(origin, nextId, reasonOf(wait), from);
-    return true;
+    rumors.expiry?.record(origin, publishedAt);
+    this.node.skipOrigin(origin, nextId, reasonOf(wait), peer);
   }
 
   /** Tells the neighbors where this node continues after a gap, so that they send the following rumors right away. */

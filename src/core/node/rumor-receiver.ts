@@ -1,8 +1,7 @@
-// The receive path for rumors: verify, store, learn the route and notify the dissemination strategy.
+// The receive path for rumors: store, learn the route and notify the dissemination strategy.
 //
-// If signatures are enabled, signed rumors are verified in a batch at the end of the event-loop iteration (see
-// `RumorVerifier`). Accepting a rumor can release later rumors from the reorder buffer. A rumor that has this node's
-// name but was not published in this run comes from a previous run or from another node with the same name.
+// Accepting a rumor can release later rumors from the reorder buffer. A rumor that has this node's name but was not
+// published in this run comes from a previous run or from another node with the same name.
 //
 // Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in
 // docs/reference/protocol.md). Their route rumors therefore update the routing table but are not stored.
@@ -11,13 +10,11 @@ import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
-import type { DropReason, GapReason } from '../protocol/events.js';
-import { hasSignature, type PreviousEpoch, type Rumor, rumor } from '../protocol/packet.js';
+import type { GapReason } from '../protocol/events.js';
+import type { PreviousEpoch, Rumor } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import type { ReceiveResult } from '../rumors/rumor-store.js';
-import { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
-import type { RumorSigner } from '../rumors/signatures.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
 import { EpochOrder } from './epoch-order.js';
 
@@ -26,7 +23,6 @@ export class RumorReceiver {
   readonly routes: RoutingTable;
   /** Created when the first message arrives that names a previous epoch. */
   epochOrder: EpochOrder | undefined;
-  readonly signedRumors: RumorVerifier | undefined;
   private nameConflictDetector: NameConflictDetector | undefined;
   /**
    * The last route rumor from a peer whose dialect is unknown (see `isAmbiguous`). `ambiguousCount` is the number of
@@ -38,10 +34,8 @@ export class RumorReceiver {
   constructor(
     private readonly parts: NodeComponents,
     private readonly node: RumorReceiverHost,
-    private readonly signer: RumorSigner | undefined,
   ) {
     this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings, node);
-    this.signedRumors = signer && new RumorVerifier(signer.options.signatures, signer.chains, parts.rumors, this);
   }
 
   receive(received: Rumor, from: Peer): void {
@@ -51,9 +45,7 @@ export class RumorReceiver {
       if (reason === 'origins-full') this.parts.stalls?.onDropped(received, reason);
       return this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
     }
-    if (this.signedRumors === undefined && hasSignature(received)) this.recordSignature(received, from);
-    const unchecked = this.signedRumors === undefined ? received : this.signedRumors.receive(received, from);
-    if (unchecked !== undefined && !this.hold(unchecked, from)) this.handle(unchecked, from);
+    if (!this.hold(received, from)) this.handle(received, from);
   }
 
   /**
@@ -68,7 +60,7 @@ export class RumorReceiver {
   }
 
   /** Holds the first message of an epoch while the previous epoch is incomplete. Returns whether the rumor is held. */
-  hold(rumor: Rumor, from: Peer): boolean {
+  private hold(rumor: Rumor, from: Peer): boolean {
     if (rumor.cluster?.previous === undefined || this.parts.cluster === undefined) return false;
     this.epochOrder ??= new EpochOrder(this.parts, this);
     if (!this.epochOrder.hold(rumor, from)) return false;
@@ -78,73 +70,17 @@ export class RumorReceiver {
     return true;
   }
 
-  /** Processes a message that was held. */
-  resume(held: Rumor, from: Peer): void {
-    const unchecked = this.signedRumors === undefined ? held : this.signedRumors.receive(held, from);
-    if (unchecked === undefined) this.verifyPending();
-    else this.handle(unchecked, from);
-  }
-
   /** Skips the unavailable end of a previous epoch. Returns false if the origin table has no room for the epoch. */
   skip(name: string, { lastId, publishedAt }: PreviousEpoch, from: Peer): boolean {
     const origin = this.parts.rumors.getOrAddOrigin(name, from);
     if (origin === undefined) return false;
-    this.signer?.chains.detach(name);
     // Without the time, the epoch would start to age again, and this node would offer it to joiners as recent.
     if (publishedAt > 0) this.parts.rumors.expiry?.record(origin, publishedAt);
     this.node.skipOrigin(origin, lastId + 1, 'unavailable', from);
     return true;
   }
 
-  /**
-   * Marks an origin as signed if no unsigned rumor came first. The signed rumor itself may be too far ahead to be
-   * stored, but the route rumors that follow must not reach a verifying peer before a signature does (K10).
-   */
-  private recordSignature({ origin: name }: Rumor, from: Peer): void {
-    const origin = this.parts.rumors.getOrAddOrigin(name, from);
-    if (origin?.nextId === 1) origin.isSigned = true;
-  }
-
-  /** Verifies the signed rumors that have arrived since the last call. */
-  verifyPending(): void {
-    if (this.signedRumors?.hasPending !== true) return;
-    this.signer?.flush();
-    this.signedRumors.verifyPending();
-  }
-
-  /**
-   * Drops a rumor that failed signature verification. The sender still receives an acknowledgment, because it may have
-   * forwarded the rumor in good faith.
-   */
-  refuse(rumor: Rumor, from: Peer, reason: DropReason): void {
-    const { outbox } = this.parts.context;
-    this.node.strategy.onKnown(rumor, from);
-    this.parts.stalls?.onDropped(rumor, reason);
-    outbox.emit({ kind: 'dropped', reason, from, bytes: 0, rumor });
-    if (rumor.origin === this.parts.context.origin) this.rejectOwn(rumor, from, reason);
-    if (reason === 'forked' && this.signer?.chains.markForked(rumor.origin) === true && outbox.wants('forked'))
-      outbox.emit({ kind: 'forked', rumor, from });
-  }
-
-  /**
-   * Handles a rejected rumor that has this node's name.
-   *
-   * This node may have published unsigned messages in a previous run and then lost its log. Peers still have those
-   * messages, so new IDs must start above them (I5). Only the ID is recorded, because the unsigned payload could be
-   * forged.
-   */
-  private rejectOwn(rejected: Rumor, from: Peer, reason: DropReason): void {
-    const { rumors } = this.parts;
-    const { sequenceRecovery } = this.node;
-    const isNext = rejected.id === (rumors.find(rejected.origin)?.nextId ?? 1);
-    if (reason === 'unsigned' && isNext && sequenceRecovery?.isSettled === false) {
-      rumors.receive(rumor(rejected.origin, rejected.id, ''), from);
-      sequenceRecovery.onOwnRumorReceived(rejected.id);
-    }
-    this.detectNameConflict(rejected, from);
-  }
-
-  /** Processes a rumor that has a valid signature or does not need one. */
+  /** Processes a rumor that does not have to wait for a previous epoch. */
   handle(rumor: Rumor, from: Peer): void {
     const reception = this.receptionOf(rumor, from);
     const { outbox } = this.parts.context;
@@ -154,7 +90,6 @@ export class RumorReceiver {
     if (reception === 'early') return this.disseminate(rumor, from);
     if (reception === 'announced') this.learnAnnounced(rumor, from);
     this.node.strategy.onKnown(rumor, from);
-    if (reception === 'known') this.node.strategy.delivery.fetcher?.onKnown(rumor, from);
     if (reception === 'collision') this.checkOwnName(rumor, from, true);
     if (reception === 'recovered') return this.node.strategy.delivery.offerToAll(rumor, from);
     if (reception === 'known' || reception === 'buffered' || reception === 'announced') return;
@@ -211,8 +146,7 @@ export class RumorReceiver {
     if (isReplacement) this.disseminateReplacement(rumor, from);
     else this.disseminate(rumor, from);
     this.checkOwnName(rumor, from, false);
-    // A message that replaces a route rumor does not advance the origin's next ID. Leave the out-of-order rumors in the
-    // buffer, because their signatures may not have been verified.
+    // A message that replaces a route rumor does not advance the origin's next ID.
     if (!isReplacement) this.releaseBuffered(rumor.origin);
   }
 

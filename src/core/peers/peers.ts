@@ -277,10 +277,8 @@ export class Peers extends PeerTable {
 
   private setName(neighbor: Neighbor, name: string): void {
     if (name === neighbor.name) return;
-    // Anyone can state any name, so a node that verifies signatures does not let a name redirect its routes.
-    if (this.settings.signatures === 0)
-      for (const other of this.neighbors)
-        if (other.name === name) (this.moves ??= new Map()).set(other.peer, neighbor.peer);
+    for (const other of this.neighbors)
+      if (other.name === name) (this.moves ??= new Map()).set(other.peer, neighbor.peer);
     neighbor.name = name;
   }
 

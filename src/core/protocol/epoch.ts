@@ -62,8 +62,7 @@ export function isEpoch(text: string): boolean {
 
 /**
  * Returns whether a node must reject an origin because of its epoch. In a cluster, the separator may appear only
- * between a name and an epoch. Outside a cluster, every epoch is forged, and would let its sender bind a key to another
- * node's name.
+ * between a name and an epoch. Outside a cluster, every epoch is forged.
  */
 export function hasInvalidEpoch(origin: string, isInCluster: boolean): boolean {
   if (!isInCluster) return hasEpoch(origin);

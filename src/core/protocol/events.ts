@@ -29,9 +29,7 @@ export const DROP_REASONS = [
   'not-found',
   'unsolicited',
   'busy',
-  'unsigned',
   'forged',
-  'forked',
   'loop',
   'expired',
   'wrong-cluster',
@@ -143,11 +141,6 @@ export type NodeEvent =
    * publish it, and it is unlikely to come from an earlier run.
    */
   | { readonly kind: 'name-conflict'; readonly rumor: Rumor; readonly from: Peer }
-  /**
-   * An origin signed two conflicting rumors, so the origin has equivocated or another node has its key. This event is
-   * emitted once per origin.
-   */
-  | { readonly kind: 'forked'; readonly rumor: Rumor; readonly from: Peer }
   /** The node skipped an origin's rumors from `firstId` through `lastId` and recorded the gap in its log. */
   | {
       readonly kind: 'gap';
@@ -163,13 +156,12 @@ export type NodeEvent =
    * met, to the member that keeps the name.
    */
   | { readonly kind: 'join-refused'; readonly reason: JoinRefusalReason; readonly address: string }
-  /** A datagram or packet was dropped. `rumor` is set if a rumor failed signature verification. */
+  /** A datagram or packet was dropped. */
   | {
       readonly kind: 'dropped';
       readonly reason: DropReason;
       readonly from: Peer;
       readonly bytes: number;
-      readonly rumor?: Rumor;
       /** The datagram's cluster header, if it caused the drop. */
       readonly header?: ClusterHeader;
     };
@@ -197,7 +189,6 @@ export const EVENT_KINDS: readonly EventKind[] = [
   'peer-removed',
   'collision',
   'name-conflict',
-  'forked',
   'dropped',
   'route-repair',
   'gap',

@@ -69,15 +69,8 @@ export const LIMITS = {
   /** Maximum number of strategy messages that are queued for a peer until the peer announces its strategy. */
   pendingStrategyMessages: 16,
   /**
-   * Budget for route rumors that a node never received, but whose IDs a later signature implies. The node sends such
-   * route rumors one by one to peers that do not verify signatures, so the budget limits amplification. Each signed
-   * rumor refills the budget by 8, because 8 route rumors are about as large as one signed rumor. Beyond the
-   * budget, the node first fetches the route rumors from its peers.
-   */
-  impliedRouteRumors: 4_096,
-  /**
    * Maximum size of the original encoding that a node stores with a route rumor, in bytes. A larger route rumor is
-   * stored without its encoding. A signature takes up to 450 bytes.
+   * stored without its encoding.
    */
   routeRumorBytes: 1_024,
   /**
@@ -87,7 +80,7 @@ export const LIMITS = {
   reorderWindow: 1_024,
   /**
    * Maximum number of origins for which a node is looking for a rumor that a neighbor has discarded. Other origins wait
-   * their turn. Peers that are neither configured nor cluster members may use half of this limit.
+   * their turn.
    */
   historyWaits: 1_024,
   /**

@@ -31,7 +31,7 @@ export function memoryLimits(
 const ENTRY_BYTES = 256;
 
 /**
- * Approximate memory use of an origin, in bytes. The estimate includes a long name, a signed route rumor, and the
- * origin's state for the version vector, the broadcast tree and signature verification.
+ * Approximate memory use of an origin, in bytes. The estimate includes a long name, a route rumor with its
+ * original encoding, and the origin's state for the version vector and the broadcast tree.
  */
 const ORIGIN_BYTES = 1_600;

@@ -113,8 +113,6 @@ export interface HistoryRange {
   readonly firstId: number;
   /** The ID after the last rumor. Equal to `firstId` if the node has no rumors of the origin. */
   readonly nextId: number;
-  /** A signed rumor within the range, at which the receiver can restart the origin's hash chain. */
-  readonly anchor: Rumor | undefined;
   /** Publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
   readonly publishedAt: number | undefined;
 }
@@ -333,7 +331,7 @@ export interface RouteAck {
 /** A packet of the route repair extension. Sent only to peers that announced `Capability.routes`. */
 export type RouteControlPacket = RouteRequest | RouteReply | RouteAck;
 
-/** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. */
+/** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. The value 4 is retired. */
 export const Capability = {
   /**
    * The node supports rumor bundles, partial Status packets, fingerprints, multi-block data requests and replies, and
@@ -342,8 +340,6 @@ export const Capability = {
   bundles: 1,
   /** The node disseminates rumors along one tree per origin and understands `TreeStatus` packets. */
   trees: 2,
-  /** The node verifies signatures, so it can accept a signed rumor without the preceding route rumors. */
-  signatures: 4,
   /** The node exchanges names and receipts with its neighbors and repairs routes on demand. */
   routes: 8,
   /** Set in a single Status to ask a peer that supports route repair to announce its capabilities immediately. */
@@ -354,7 +350,7 @@ export const Capability = {
   fragments: 64,
 } as const;
 
-/** The capabilities that do not depend on a node's strategy or keys. Every member of a cluster has them. */
+/** The capabilities that do not depend on a node's strategy. Every member of a cluster has them. */
 export const STANDARD_CAPABILITIES = Capability.bundles | Capability.routes | Capability.history | Capability.fragments;
 
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
@@ -539,37 +535,6 @@ const NO_RESULTS: readonly SearchResult[] = [];
  */
 export function hasVersionVector(packet: Packet): packet is Status {
   return packet.kind === 'status' && (packet.route === undefined || packet.route === '');
-}
-
-/** Returns whether a rumor's encoding ends with a signature field (K1), without verifying the signature. */
-export function hasSignature({ raw }: Pick<Rumor, 'raw'>): boolean {
-  // The two-byte tag of field 21 and the length precede the 64 bytes of the signature.
-  if (raw?.at(-67) !== 0xaa || raw.at(-66) !== 0x01 || raw.at(-65) !== 64) return false;
-  // A rumor that ends with a 35-byte `next_hash` field can have a payload that imitates these bytes.
-  return raw.at(-35) !== 0xa2 || startsField(raw, raw.length - 67);
-}
-
-/** Returns whether a field starts at `offset` in a valid protobuf encoding. */
-function startsField(raw: Uint8Array, offset: number): boolean {
-  let at = 0;
-  const readVarint = (): number => {
-    let value = 0;
-    for (let weight = 1; at < raw.length; weight *= 128) {
-      const byte = raw[at++] as number;
-      value += (byte & 0x7f) * weight;
-      if (byte < 0x80) break;
-    }
-    return value;
-  };
-  while (at < offset) {
-    const wireType = readVarint() % 8;
-    if (wireType === 0) readVarint();
-    else {
-      const length = wireType === 2 ? readVarint() : wireType === 1 ? 8 : 4;
-      at += length;
-    }
-  }
-  return at === offset;
 }
 
 /** The next ID with which a partial Status declines an origin that its sender has evicted or considers expired. */

@@ -105,7 +105,6 @@ export const SETTING_DEFINITIONS = {
     unit: 'rumors',
     description:
       'Maximum number of unacknowledged rumors in flight to a peer that supports bundles (several rumors in one datagram). ' +
-      'The window is smaller if signatures are enabled. ' +
       'Higher values increase throughput on links with high latency, but can overflow the receive buffer of the peer.',
     default: 192,
     min: 1,
@@ -549,16 +548,6 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
     strategy: 'tree',
   },
-  signatures: {
-    unit: '0 or 1',
-    description:
-      'If 1, the node signs its own rumors and verifies the rumors of every origin that uses signatures. ' +
-      'Signatures prevent forgery, at the cost of CPU time and larger packets. ' +
-      'Simple mode does not support signatures.',
-    default: 0,
-    min: 0,
-    max: 1,
-  },
   extensions: {
     unit: '0 or 1',
     description:
@@ -572,6 +561,10 @@ export const SETTING_DEFINITIONS = {
 
 export type SettingName = keyof typeof SETTING_DEFINITIONS;
 export type Settings = { readonly [K in SettingName]: number };
+
+/** The error message for every flag, option and setting of message signatures, which no longer exist. */
+export const SIGNATURES_REMOVED =
+  'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with -cluster-key';
 
 export const SETTING_NAMES = Object.keys(SETTING_DEFINITIONS) as readonly SettingName[];
 export const DEFAULT_SETTINGS: Settings = settings({});
@@ -587,6 +580,7 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
   );
   for (const [name, value] of Object.entries(changes)) {
     if (value === undefined) continue;
+    if (name === 'signatures') throw invalidSetting(SIGNATURES_REMOVED);
     const definition: SettingDefinition | undefined = Object.hasOwn(SETTING_DEFINITIONS, name)
       ? SETTING_DEFINITIONS[name as SettingName]
       : undefined;
@@ -604,12 +598,6 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
     all[name] = value;
   }
   return all as Settings;
-}
-
-/** Throws INVALID_SETTING if the settings enable signatures, which simple mode does not support. */
-export function validateSimpleModeSettings({ signatures }: Partial<Settings>): void {
-  if (signatures === 1)
-    throw invalidSetting('signatures=1 is not supported in simple mode, which has no rumors to sign');
 }
 
 /** A setting that the user specified but that has no effect, because no node uses the strategy that it applies to. */

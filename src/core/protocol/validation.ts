@@ -77,9 +77,7 @@ export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
   if (packet.kind === 'rumor') return hasValidEpoch(packet, isInCluster);
   if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasInvalidEpoch(origin, isInCluster));
   if (packet.kind !== 'status' || packet.history === undefined) return true;
-  return packet.history.ranges.every(({ origin, anchor }) =>
-    anchor === undefined ? !hasInvalidEpoch(origin, isInCluster) : hasValidEpoch(anchor, isInCluster),
-  );
+  return packet.history.ranges.every(({ origin }) => !hasInvalidEpoch(origin, isInCluster));
 }
 
 /** Returns whether a rumor's epoch and cluster fields, if it has any, are valid. */
@@ -121,10 +119,8 @@ function isValidHistory({ ranges, after }: HistoryMessage): boolean {
   return ranges.length <= MAX_HISTORY_RANGES && utf8Length(after) <= LIMITS.nameBytes && ranges.every(isValidRange);
 }
 
-function isValidRange({ origin, firstId, nextId, anchor }: HistoryRange): boolean {
-  if (!isValidName(origin) || firstId < 1 || firstId > nextId || nextId > LIMITS.maxRumorId + 1) return false;
-  if (anchor === undefined) return true;
-  return anchor.origin === origin && anchor.id >= firstId && anchor.id < nextId && validatePacket(anchor) === undefined;
+function isValidRange({ origin, firstId, nextId }: HistoryRange): boolean {
+  return isValidName(origin) && firstId >= 1 && firstId <= nextId && nextId <= LIMITS.maxRumorId + 1;
 }
 
 /** Matches the characters of a topic. Characters such as `*`, `>` and `,` are reserved for patterns and lists. */

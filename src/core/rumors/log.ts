@@ -264,11 +264,6 @@ export interface DurableLog {
    * ID, but the current log has no record of it.
    */
   onConflict(): void;
-  /**
-   * Persists a range of IDs that a signed rumor skipped. These IDs are known to belong to route rumors, although this
-   * node never received them (see `Origin.impliedRange`).
-   */
-  persistImpliedRange(origin: string, range: IdRange): void;
   /** Persists the state of an origin that has just been removed, or has been added again. */
   persistOrigin?(origin: RestoredOrigin): void;
   /** Deletes everything that is stored about a removed origin, except for its messages. */
@@ -319,7 +314,7 @@ export interface RestoredState {
   /** The first retained ID of each origin. Rumors with lower IDs were accepted earlier and have been evicted. */
   readonly nextIds: ReadonlyMap<string, number>;
   readonly entries: RestoredEntries;
-  /** Per-origin state that the log entries do not contain, such as routes and keys. */
+  /** Per-origin state that the log entries do not contain, such as routes. */
   readonly origins: readonly RestoredOrigin[];
   /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
@@ -356,18 +351,6 @@ export interface RestoredOrigin {
   readonly nextId: number;
   /** The next hop of the route to the origin, if a route was known. */
   readonly nextHop: Peer | undefined;
-  /** The public key that is bound to the origin's name, if any. */
-  readonly key?: Uint8Array | undefined;
-  /**
-   * The hash that the origin's next rumor must have, according to the origin's last message. The hash is stored
-   * separately in case that message has been evicted.
-   */
-  readonly nextHash?: Uint8Array | undefined;
-  /**
-   * IDs that a signed rumor skipped. They are known to belong to route rumors, although this node never received them
-   * (see `Origin.impliedRange`).
-   */
-  readonly impliedRange?: IdRange | undefined;
   /** Publication time of the origin's newest rumor, in Unix milliseconds. Known only in a cluster. */
   readonly publishedAt?: number | undefined;
   /** Whether the origin was evicted or has expired, so that only its tombstone is restored. */

@@ -3,8 +3,8 @@
 //
 // Route rumors are stored implicitly, because they would otherwise fill the memory of an idle network. Any ID from
 // `firstRetainedId` up to `nextId` that has no stored message is a route rumor. As an exception, a route rumor with an
-// original encoding (for example a signature) or with cluster fields stays in `rumors` while it is the origin's last
-// rumor. After that, the signature of the next rumor covers it.
+// original encoding or with cluster fields stays in `rumors` while it is the origin's last
+// rumor.
 //
 // After log corruption or a restore from an old backup, an ID without a message may belong to a lost message. Such IDs
 // are in `lostRange` until peers have sent the rumors again (docs/design/storage.md).
@@ -35,11 +35,6 @@ export class Origin {
    */
   earlyBytes = 0;
   /**
-   * The IDs that a signed rumor skipped, which are known to be route rumors although they were never received. Set only
-   * if there are too many to generate for peers. The range shrinks as `ImpliedRangeFetcher` receives the rumors.
-   */
-  impliedRange: IdRange | undefined;
-  /**
    * The range of IDs whose messages may have been lost and must be requested from peers. It starts at the first lost
    * ID.
    */
@@ -50,11 +45,6 @@ export class Origin {
    * message could otherwise never accept the later ones.
    */
   sendsPlaceholders = false;
-  /**
-   * Whether the first rumor that this node saw from the origin had a signature. The signature is unverified if this
-   * node does not verify signatures.
-   */
-  isSigned = false;
   /** Whether the newest rumor is so old that the version vector omits the origin (see origin-expiry.ts). */
   isStale = false;
   /** Set if a tombstone showed that the origin had rumors. The field is only declared, so that it takes no space. */
@@ -110,15 +100,6 @@ export class Origin {
     return (this.lastMessageInMemory?.id ?? this.restored?.lastId ?? 0) + 1;
   }
 
-  /**
-   * The next ID to persist across a restart. The signature of a route rumor is not persisted. If the last rumor is a
-   * signed route rumor, this value therefore excludes the trailing route rumors, so that the node fetches them again.
-   */
-  get storedNextId(): number {
-    const last = this.rumors.at(-1);
-    return last?.text === '' && last.raw !== undefined ? Math.max(this.firstRecentId, this.nextMessageId) : this.nextId;
-  }
-
   /** The newest rumor with a payload, or undefined if there is none. */
   get lastMessage(): Rumor | undefined {
     return this.lastMessageInMemory ?? this.restored?.find(this.restored.lastId);
@@ -155,40 +136,15 @@ export class Origin {
   }
 
   /**
-   * Advances `nextId` and treats the skipped IDs as route rumors, for example because a signed rumor states that they
-   * had no payload.
-   */
-  skipRouteRumors(nextId: number): void {
-    this.nextId = Math.max(this.nextId, nextId);
-  }
-
-  /**
    * Returns the exclusive upper bound of the IDs that can be sent to a peer whose next ID is `from`. The range stops at
    * lost messages, and excludes trailing route rumors if the peer uses the reference dialect.
-   *
-   * @param checksSignatures Whether the peer verifies signatures. If false, the range also stops at `impliedRange`.
    */
-  sendableEnd(from: number, dialect: Dialect, checksSignatures: boolean): number {
-    const { impliedRange, lostRange } = this;
-    const last = dialect === 'reference' ? Math.max(this.nextMessageId, this.firstRecentId) : this.nextId;
-    const end =
-      impliedRange === undefined || checksSignatures || from >= impliedRange.to
-        ? last
-        : Math.min(last, impliedRange.from);
+  sendableEnd(from: number, dialect: Dialect): number {
+    const { lostRange } = this;
+    const end = dialect === 'reference' ? Math.max(this.nextMessageId, this.firstRecentId) : this.nextId;
     if (lostRange === undefined || from >= lostRange.to || this.sendsPlaceholders) return end;
     const first = Math.max(from, lostRange.from);
     return Math.min(end, this.firstLost(first, Math.min(lostRange.to, first + MAX_SCANNED_IDS)));
-  }
-
-  /**
-   * Returns the first ID at or after `id` that must be sent to a peer that verifies signatures. Such a peer does not
-   * need the route rumors in `impliedRange`, so the result skips to the signed rumor that follows them.
-   */
-  skipImplied(id: number): number {
-    const { impliedRange } = this;
-    if (impliedRange === undefined || id < impliedRange.from || id >= impliedRange.to) return id;
-    const stored = this.get(id);
-    return stored === undefined || stored.text !== '' ? id : (this.findCoveringRumor(stored)?.id ?? impliedRange.to);
   }
 
   /** Marks all IDs in the given range that have no message as possibly lost. */
@@ -197,16 +153,11 @@ export class Origin {
     this.lostRange = first < to ? { from: first, to } : undefined;
   }
 
-  /**
-   * Returns the first ID in the range whose message may have been lost, or at least `to` if there is none. IDs in
-   * `impliedRange` are skipped, because a signature has shown that they never had a payload.
-   */
+  /** Returns the first ID in the range whose message may have been lost, or at least `to` if there is none. */
   private firstLost(from: number, to: number): number {
-    const { impliedRange } = this;
     let first = from;
     while (first < to && this.hasPayload(first)) first++;
-    const isImplied = impliedRange !== undefined && first >= impliedRange.from && first < impliedRange.to;
-    return isImplied ? this.firstLost(impliedRange.to, to) : first;
+    return first;
   }
 
   /** Returns whether a received rumor has the ID of a message that this node may have lost. */
@@ -235,22 +186,6 @@ export class Origin {
   }
 
   /**
-   * Returns the later rumor whose signature may authenticate a route rumor, which is stored without its own signature.
-   * This is the origin's next stored rumor, provided that its original encoding is available.
-   */
-  findCoveringRumor({ id, text, raw }: Rumor): Rumor | undefined {
-    if (text !== '' || raw !== undefined) return undefined;
-    const { restored } = this;
-    const next =
-      id < this.firstRecentId
-        ? this.findArchivedFrom(id)
-        : restored !== undefined && id < restored.lastId
-          ? restored.findFrom(id)
-          : this.rumors[this.lowerBound(id)];
-    return next?.raw === undefined ? undefined : next;
-  }
-
-  /**
    * Continues the origin at `nextId`, after a gap or after messages that were evicted before a restart. The history
    * that a node offers is contiguous, so no lower ID is ever sent to peers again.
    */
@@ -260,7 +195,7 @@ export class Origin {
     this.archive?.startAt(this.name, nextId);
     this.rumors = [];
     this.evictedCount = 0;
-    this.restored = this.lostRange = this.impliedRange = undefined;
+    this.restored = this.lostRange = undefined;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */

@@ -12,7 +12,6 @@
 // 3. Every ID below an origin's next ID was accepted, belongs to a route rumor, or is covered by a gap in the log.
 
 import { append } from '../collections.js';
-import { bytesEqual } from '../hashing/hash.js';
 import { hasSameContent } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { hasInvalidEpoch, nodeNameOf } from '../protocol/epoch.js';
@@ -20,7 +19,7 @@ import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
-import { type ClusterFields, hasSignature, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
+import { type ClusterFields, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
 import { isValidName } from '../protocol/validation.js';
 import type { EpochIndex } from './epoch-index.js';
 import {
@@ -49,10 +48,6 @@ export class RumorStore {
   private byName: Map<string, Origin> | undefined;
   /** A counter that increases whenever the version vector changes. */
   version = 0;
-  /**
-   * The first origin whose rumors could not be sent to a peer that does not verify signatures. See `WithheldOrigin`.
-   */
-  withheld: WithheldOrigin | undefined;
   /** Which origins may have lost messages, or undefined if no messages are lost. */
   losses: DataLossScope | undefined;
   private reorderBuffer: ReorderBuffer | undefined;
@@ -153,12 +148,8 @@ export class RumorStore {
     return { ...vector, want: wants };
   }
 
-  /** Creates and accepts this node's next rumor, signed if `signer` is given. Throws IDS_EXHAUSTED if no ID is left. */
-  issue(
-    text: string,
-    signer?: { sign(rumor: Rumor): Rumor },
-    cluster?: ClusterFields,
-  ): { rumor: Rumor; position: number } {
+  /** Creates and accepts this node's next rumor. Throws IDS_EXHAUSTED if no ID is left. */
+  issue(text: string, cluster?: ClusterFields): { rumor: Rumor; position: number } {
     const own = this.find(this.context.origin) ?? this.admit(this.context.origin, undefined, true);
     if (own.nextId > LIMITS.maxRumorId)
       throw limitError(
@@ -166,11 +157,9 @@ export class RumorStore {
         'maxRumorId',
         `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`,
       );
-    const plain = rumor(own.name, own.nextId, text, undefined, cluster);
-    const next = signer?.sign(plain) ?? plain;
+    const next = rumor(own.name, own.nextId, text, undefined, cluster);
     const position = this.log.next;
     own.sendsPlaceholders = true;
-    if (next.id === 1) own.isSigned = signer !== undefined;
     this.accept(own, next, undefined);
     return { rumor: next, position };
   }
@@ -181,7 +170,7 @@ export class RumorStore {
     const firstLost = this.find(name)?.nextId ?? 1;
     if (nextId <= firstLost) return;
     const own = this.restoreOrigin(name, undefined);
-    own.skipRouteRumors(nextId);
+    own.continueAt(nextId, undefined);
     own.markLost(own.lostRange?.from ?? firstLost);
     own.sendsPlaceholders = false;
     this.losses ??= 'own';
@@ -212,7 +201,7 @@ export class RumorStore {
   }
 
   /**
-   * Decides whether a rumor of an unknown origin may proceed to verification. Returns undefined if it may, and the
+   * Decides whether a rumor of an unknown origin may be processed. Returns undefined if it may, and the
    * reason to drop it otherwise. A rumor that continues a removed origin adds that origin again.
    */
   screen(rumor: Rumor, from: Peer): DropReason | undefined {
@@ -339,32 +328,9 @@ export class RumorStore {
     this.earlyBytes -= earlyBytes(rumor);
   }
 
-  /**
-   * Removes and returns a rumor from the reorder buffer without accepting it. Returns undefined if it is not buffered.
-   */
-  takeBuffered(name: string, id: number): { readonly rumor: Rumor; readonly from: Peer } | undefined {
-    return this.reorderBuffer === undefined || this.reorderBuffer.size === 0
-      ? undefined
-      : this.reorderBuffer.take(name, id, this.context.now);
-  }
-
   /** Returns a buffered rumor that the dissemination strategy has already received out of order, if any. */
   findEarly(name: string, id: number): Rumor | undefined {
     return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id) : undefined;
-  }
-
-  /**
-   * Records that a signed rumor skipped an origin's IDs up to `to` (exclusive). Extends `Origin.impliedRange` and
-   * persists it.
-   */
-  extendImpliedRange(origin: Origin, to: number): void {
-    origin.impliedRange = { from: Math.min(origin.impliedRange?.from ?? origin.nextId, origin.nextId), to };
-    this.persistImpliedRange(origin);
-  }
-
-  /** Persists an origin's current implied range. An empty range stands for no range. */
-  persistImpliedRange({ name, impliedRange }: Origin): void {
-    this.messageLog?.durable?.persistImpliedRange(name, impliedRange ?? { from: 0, to: 0 });
   }
 
   /**
@@ -395,16 +361,6 @@ export class RumorStore {
     return recent;
   }
 
-  /**
-   * Returns the remote origins whose state cannot be rebuilt from the log, because their newest rumors are route rumors
-   * or were evicted, or because `needsRecord` returns true.
-   */
-  listOriginsToPersist(needsRecord: (origin: Origin) => boolean): readonly Origin[] {
-    return this.origins.filter(
-      (origin) => origin.name !== this.context.origin && (origin.nextId > origin.nextMessageId || needsRecord(origin)),
-    );
-  }
-
   /** Evicts a rumor from its origin after the log has evicted it. Peers can then get the rumor only from disk. */
   onEvicted({ kind, origin, id }: LogEntry): void {
     if (kind === 'rumor') this.find(origin)?.evictThrough(id);
@@ -424,12 +380,10 @@ export class RumorStore {
       this.restoreOrigin(name, first === undefined ? nextHops.get(name) : first.receivedFrom).skipTo(nextId);
     }
     for (const [name, messages] of entries.messagesByOrigin) if (isLive(name)) this.restoreMessages(name, messages);
-    for (const { name, nextId, nextHop, impliedRange, publishedAt } of origins) {
+    for (const { name, nextId, nextHop, publishedAt } of origins) {
       if (!isLive(name)) continue;
       const origin = this.restoreOrigin(name, nextHop);
       origin.continueAt(nextId, nextHop);
-      if (impliedRange !== undefined)
-        origin.impliedRange = impliedRange.from < impliedRange.to ? impliedRange : undefined;
       this.expiry?.record(origin, publishedAt);
     }
   }
@@ -439,7 +393,6 @@ export class RumorStore {
     const nextHop = nodeNameOf(name) === this.context.name ? undefined : last.receivedFrom;
     const origin = this.restoreOrigin(name, first.receivedFrom);
     origin.restore(messages, nextHop);
-    origin.isSigned = hasSignature(first);
     this.expiry?.record(origin, last.cluster?.publishedAt);
   }
 
@@ -542,15 +495,6 @@ export class RumorStore {
   }
 }
 
-/**
- * An origin whose rumors cannot be sent to a peer. Because the peer does not verify signatures, it would need every
- * route rumor that a signed rumor skipped, and this node has yet to fetch them.
- */
-export interface WithheldOrigin {
-  readonly origin: string;
-  readonly peer: Peer;
-}
-
 /** Removes origins from the store and from all other components of the node. */
 export interface OriginListener {
   removeOrigins(names: readonly string[]): void;
@@ -648,7 +592,7 @@ export class ReorderBuffer {
   put(rumor: Rumor, from: Peer, now: number): LimitName | undefined {
     const key = keyOf(rumor.origin, rumor.id);
     const known = this.rumors.get(key);
-    if (known !== undefined && isSame(known.rumor, rumor)) return void (known.at = now);
+    if (known !== undefined && hasSameContent(known.rumor, rumor)) return void (known.at = now);
     this.remove(key); // Remove any different rumor with this ID, because the origin has reused the ID.
     this.rumors.set(key, { rumor, from, at: now });
     this.bytes += sizeOf(rumor);
@@ -695,14 +639,6 @@ export class ReorderBuffer {
  * should have retransmitted it.
  */
 const MAX_BUFFER_AGE_MS = 1_000;
-
-/** Returns whether two rumors have the same payload and encoding. A republished message has a different signature. */
-function isSame(one: Rumor, other: Rumor): boolean {
-  return (
-    hasSameContent(one, other) &&
-    (one.raw === other.raw || (one.raw !== undefined && other.raw !== undefined && bytesEqual(one.raw, other.raw)))
-  );
-}
 
 /** Returns the approximate memory use of a buffered out-of-order rumor, including overhead, in bytes. */
 function earlyBytes({ text, cluster }: Rumor): number {

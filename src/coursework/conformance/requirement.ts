@@ -100,7 +100,6 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   L: 'sending under load',
   A: 'anti-entropy',
   I: 'names and ids',
-  K: 'signed rumors',
   H: 'history',
   R: 'routing',
   M: 'private messages',

@@ -1,29 +1,18 @@
-// Turns node events into diagnostic log entries. Warnings about dropped or colliding rumors are rate-limited, because a
+// Turns node events into diagnostic log entries. Warnings about skipped or colliding rumors are rate-limited, because a
 // remote node could otherwise use them to flood the log.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { nodeNameOf, splitOrigin } from '../../core/protocol/epoch.js';
+import { splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { escapeName } from '../../core/protocol/names.js';
 import type { LogFields } from './log-options.js';
 import { LogThrottle } from './log-throttle.js';
 import type { Logger } from './logger.js';
 
-/**
- * Returns the event kinds to subscribe to at the logger's level. Events for dropped packets are included at every
- * level, because they reveal forged rumors, which are logged as warnings.
- */
+/** Returns the event kinds to subscribe to at the logger's level. */
 export function loggedEventKinds(logger: Logger): ReadonlySet<EventKind> {
-  const kinds: EventKind[] = [
-    'collision',
-    'name-conflict',
-    'forked',
-    'download-failed',
-    'dropped',
-    'route-repair',
-    'gap',
-  ];
+  const kinds: EventKind[] = ['collision', 'name-conflict', 'download-failed', 'route-repair', 'gap'];
   if (logger.isEnabled('info')) kinds.push('peer-discovered', 'peer-removed');
+  if (logger.isEnabled('debug')) kinds.push('dropped');
   return new Set(kinds);
 }
 
@@ -36,7 +25,6 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
     counts[kind]++;
     return throttle.allows(kind);
   };
-  const signatureWarnings = new LogThrottle(MAX_LOGGED_ORIGINS, now);
   // Each reason has its own limit, so that the expected gaps of a join cannot hide the loss of messages.
   const gapWarnings = {
     unavailable: new LogThrottle(MAX_LOGGED_ORIGINS, now),
@@ -45,10 +33,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
   return (event) => {
     if (event.kind === 'peer-discovered') logger.log('info', 'discovered a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'peer-removed') logger.log('info', 'removed a peer', { peer: formatAddress(event.peer) });
-    else if (event.kind === 'dropped') {
-      warnAboutSignature(event, logger, signatureWarnings);
-      if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFields(event));
-    } else if (event.kind === 'forked') logger.log('warn', forkWarning(event), { peer: formatAddress(event.from) });
+    else if (event.kind === 'dropped') logger.log('debug', 'dropped a datagram', dropFields(event));
     else if (event.kind === 'gap') {
       const { origin, firstId, lastId, reason } = event;
       const level = reason === 'declined' ? 'info' : 'warn';
@@ -72,26 +57,8 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
   };
 }
 
-/** Warns about a dropped rumor that lacks a valid signature. */
-function warnAboutSignature(
-  { rumor, reason, from }: NodeEvent & { kind: 'dropped' },
-  logger: Logger,
-  throttle: LogThrottle,
-): void {
-  // Conflicting rumors from one origin (forks) are reported by a separate warning.
-  if (rumor === undefined || reason === 'forked') return;
-  // Honest nodes send unsigned route rumors (K10 in docs/reference/protocol.md).
-  if (reason === 'unsigned' && rumor.text === '') return;
-  if (throttle.allows(rumor.origin))
-    logger.log('warn', signatureWarning(rumor.origin), { reason, id: rumor.id, peer: formatAddress(from) });
-}
-
-/** Maximum number of origins per minute for which invalid signatures are logged. The same limit applies to gaps. */
+/** Maximum number of origins per minute for which gaps are logged. */
 const MAX_LOGGED_ORIGINS = 32;
-
-function signatureWarning(origin: string): string {
-  return `dropping messages from "${escapeName(nodeNameOf(origin))}" that have no valid signature; they may be forged, or the origin may be using a different key, not signing its messages, or missing from -trusted-keys`;
-}
 
 const GAP_MESSAGES = {
   unavailable:
@@ -105,10 +72,6 @@ const WARNINGS = {
   'name-conflict':
     "another node is publishing under this node's name, or messages from an earlier run arrived late; give each node a unique -name",
 };
-
-function forkWarning({ rumor: { origin, id } }: NodeEvent & { kind: 'forked' }): string {
-  return `"${escapeName(nodeNameOf(origin))}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
-}
 
 function rumorFields({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFields {
   return { ...splitOrigin(rumor.origin), id: rumor.id, peer: formatAddress(from), count };

@@ -7,13 +7,11 @@
 // The incarnation identifies the log's sequence of positions. Whenever messages may have been lost, a new incarnation
 // starts, so that a client cannot mistake an old position for a new one.
 
-import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
-import { readRumorSignature } from '../../wire/rumor-signatures.js';
+import type { DurableLog, LogEntry, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
 import { LogArchive } from './log/archive.js';
 import type { LogDisk, LogProgress, SyncMode } from './log/log-disk.js';
@@ -41,13 +39,6 @@ const MAX_BUFFERED_BYTES = 1_048_576;
 const ARCHIVE_CACHE_BYTES_PER_MESSAGE = 16;
 const MIN_ARCHIVE_CACHE_BYTES = 1_048_576;
 
-/**
- * Prefix of the metadata keys that store, for each origin, the range of route rumor IDs that were never received but
- * are implied by a signature. The origin's name follows the prefix.
- */
-export const SKIPPED_ROUTE_RUMORS_KEY_PREFIX = 'vouched/';
-/** Metadata key that stores this node's hex-encoded public signing key. */
-const SIGNING_KEY = 'signing-key';
 /** Metadata key that stores the origin of this node's last message. Absent if the node was never in a cluster. */
 export const LAST_OWN_ORIGIN_KEY = 'last-own-origin';
 /** Metadata key that stores the incarnation of the log. */
@@ -59,7 +50,7 @@ const INCARNATION_KEY = 'incarnation';
  */
 export class NodeStorage implements DurableLog, StorageControl {
   /** Whether this run started a new incarnation, because it is the first run or because messages may have been lost. */
-  readonly isNewIncarnation: boolean;
+  private readonly isNewIncarnation: boolean;
   /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
   readonly archive: LogArchive;
@@ -67,13 +58,6 @@ export class NodeStorage implements DurableLog, StorageControl {
   private readonly storedResponses: StoredResponses;
   /** The publish request in progress. Its result is saved together with the next message that this node publishes. */
   private request: MessageRequest | undefined;
-  /**
-   * Log operations that are deferred until `flush`, in order. They must wait because this node's own messages are
-   * signed only at the end of the event-loop iteration.
-   */
-  private deferred: (() => void)[] = [];
-  /** Number of log positions that the deferred operations will use. */
-  private deferredPositions = 0;
   /** Callbacks from the core that run when the data of the current event-loop iteration is saved. */
   private readonly saveCallbacks: (() => void)[] = [];
   /** The log position up to which an `onSaved` notification has been sent or scheduled. */
@@ -142,14 +126,6 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.store.bytes;
   }
 
-  /**
-   * The hex-encoded public key that this node has signed with, which other nodes associate with its name. Undefined if
-   * the node has never signed a message.
-   */
-  get signingKey(): string | undefined {
-    return this.store.metadata.get(SIGNING_KEY);
-  }
-
   get isBacklogFull(): boolean {
     return this.store.bufferedBytes > MAX_BUFFERED_BYTES;
   }
@@ -184,16 +160,13 @@ export class NodeStorage implements DurableLog, StorageControl {
     const { kind, origin, id, firstId, text, destination, cluster, isRetry } = entry;
     const at = this.options.clock.toWall(entry.at);
     const isOwn = entry.receivedFrom === undefined;
-    if (isOwn && raw !== undefined) this.recordSigningKey(id, raw);
     const metadata = isOwn ? this.metadataOfOwn(entry) : kind === 'gap' ? undefined : this.renewIncarnationFor(origin);
     // The archive cannot locate a message that is logged after messages with higher IDs.
     if (kind === 'rumor' && id < this.store.nextIdOf(origin)) this.archive.startAt(origin, id + 1);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
     const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw, cluster, isRetry };
     if ((kind === 'rumor' || kind === 'gap') && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
-    if (this.deferred.length === 0 && (!isOwn || raw === undefined)) return void this.store.append(message, metadata);
-    this.deferred.push(() => this.store.append(message, metadata));
-    if (text !== '') this.deferredPositions++;
+    this.store.append(message, metadata);
   }
 
   whenPersisted(act: () => void): void {
@@ -206,17 +179,12 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (metadata.length > 0) this.announceSaved();
   }
 
-  persistImpliedRange(origin: string, range: IdRange): void {
-    this.store.setMetadata(SKIPPED_ROUTE_RUMORS_KEY_PREFIX + origin, JSON.stringify(range));
-  }
-
   persistOrigin(origin: RestoredOrigin): void {
     this.peerStore.recordOrigin(origin);
   }
 
   forgetOrigin(name: string): void {
     this.peerStore.forgetOrigin(name);
-    this.store.setMetadata(SKIPPED_ROUTE_RUMORS_KEY_PREFIX + name, undefined);
     this.store.forgetOrigin(name);
   }
 
@@ -226,9 +194,6 @@ export class NodeStorage implements DurableLog, StorageControl {
    */
   flush(): void {
     const { store } = this;
-    const deferred = this.deferred.splice(0);
-    this.deferredPositions = 0;
-    for (const act of deferred) act();
     store.flush();
     // Check for a disk failure here too, because no callback may have been waiting for the write that failed.
     if (store.failure !== undefined) return this.fail(store.failure);
@@ -256,10 +221,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   saved(): Promise<void> {
     this.host?.requestFlush();
     return new Promise((resolve, reject) => {
-      const wait = (): void =>
-        this.store.whenSaved((error) => (error === undefined ? resolve() : reject(this.unknownOutcome(error))), false);
-      if (this.deferred.length === 0) wait();
-      else this.deferred.push(wait);
+      this.store.whenSaved((error) => (error === undefined ? resolve() : reject(this.unknownOutcome(error))), false);
     });
   }
 
@@ -324,11 +286,6 @@ export class NodeStorage implements DurableLog, StorageControl {
     });
   }
 
-  private recordSigningKey(id: number, raw: Uint8Array): void {
-    const signature = this.signingKey === undefined ? readRumorSignature({ id, raw }) : undefined;
-    if (signature !== undefined) this.store.setMetadata(SIGNING_KEY, toHex(signature.key));
-  }
-
   /** Returns the metadata records that must be saved atomically with an entry that this node has created. */
   private metadataOfOwn({ kind, origin, id, text }: LogEntry): readonly MetadataRecord[] | undefined {
     const request = this.takeRequest(origin, id);
@@ -340,7 +297,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   private takeRequest(origin: string, id: number): readonly MetadataRecord[] | undefined {
     const { request } = this;
     this.request = undefined;
-    const position = this.store.end + this.deferredPositions;
+    const position = this.store.end;
     return request && this.storedResponses.add({ ...request, epoch: epochOf(origin), id, position });
   }
 

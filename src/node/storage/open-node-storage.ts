@@ -3,18 +3,12 @@
 
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import {
-  type DataLossScope,
-  type IdRange,
-  RestoredEntries,
-  type RestoredEntry,
-  type RestoredOrigin,
-} from '../../core/rumors/log.js';
+import { type DataLossScope, RestoredEntries, type RestoredEntry, type RestoredOrigin } from '../../core/rumors/log.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { LAST_OWN_ORIGIN_KEY, NodeStorage, SKIPPED_ROUTE_RUMORS_KEY_PREFIX } from './node-storage.js';
+import { LAST_OWN_ORIGIN_KEY, NodeStorage } from './node-storage.js';
 import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
@@ -54,14 +48,6 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds)
     if (current.has(origin)) origins.push({ name: origin, nextId, nextHop: undefined });
-  for (const [key, value] of store.metadata)
-    if (key.startsWith(SKIPPED_ROUTE_RUMORS_KEY_PREFIX))
-      origins.push({
-        name: key.slice(SKIPPED_ROUTE_RUMORS_KEY_PREFIX.length),
-        nextId: 1,
-        nextHop: undefined,
-        impliedRange: JSON.parse(value) as IdRange,
-      });
   const storage = new NodeStorage(name, disk, store, peerStore, options, {
     nextIds,
     entries,

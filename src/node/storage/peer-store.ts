@@ -1,7 +1,6 @@
-// Persists a node's peers and its per-origin state (next ID, next hop and public key) as metadata records in the log,
+// Persists a node's peers and its per-origin state (next ID and next hop) as metadata records in the log,
 // so that a restarted node can reach the network immediately.
 
-import { fromHex, toHex } from '../../core/hashing/hash.js';
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer } from '../../core/protocol/context.js';
@@ -33,10 +32,6 @@ interface StoredOrigin {
   readonly nextId: number;
   /** Address of the next hop toward the origin, or an empty string if there is no route. */
   readonly nextHop: string;
-  /** The origin's hex-encoded public key, or an empty string if the key is unknown. */
-  readonly key: string;
-  /** The expected hash of the origin's next rumor in hexadecimal, or an empty string if the hash is unknown. */
-  readonly nextHash: string;
   /** Publication time of the origin's newest rumor in Unix milliseconds, or 0 if it is unknown. */
   readonly publishedAt: number;
   readonly isRemoved: boolean;
@@ -87,12 +82,10 @@ export class PeerStore {
   }
 
   listOrigins(peerOf: (address: string) => Peer): RestoredOrigin[] {
-    return Array.from(this.origins, ([name, { nextId, nextHop, key, nextHash, publishedAt, isRemoved }]) => ({
+    return Array.from(this.origins, ([name, { nextId, nextHop, publishedAt, isRemoved }]) => ({
       name,
       nextId,
       nextHop: nextHop === '' ? undefined : peerOf(nextHop),
-      key: fromHex(key),
-      nextHash: fromHex(nextHash),
       publishedAt: publishedAt || undefined,
       isRemoved,
     }));
@@ -111,8 +104,7 @@ export class PeerStore {
     const members = node.membership?.listRejoinAddresses() ?? [];
     if (members.length > 0) this.store.setMetadata(MEMBERS_KEY, JSON.stringify([...members].sort()));
     this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.losses);
-    const isKeyStored = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
-    for (const origin of node.listOriginsBeyondLog(isKeyStored))
+    for (const origin of node.listOriginsBeyondLog())
       if (isLast) this.recordOrigin(origin);
       else this.recordOrigin(origin, MIN_RECORDED_ID_ADVANCE, node.settings.originExpiry * MIN_RECORDED_AGE_FRACTION);
   }
@@ -147,35 +139,40 @@ export class PeerStore {
     this.peers = peers;
   }
 
-  /**
-   * Records the state of an origin if it has changed. A stored public key is retained even while the node runs without
-   * signatures.
-   */
+  /** Records the state of an origin if it has changed. */
   recordOrigin(origin: RestoredOrigin, minAdvance = 1, minAdvanceMs = 0): void {
-    const { name, nextId, nextHop, key, nextHash, publishedAt = 0, isRemoved = false } = origin;
+    const { name, nextId, nextHop, publishedAt = 0, isRemoved = false } = origin;
     const stored = this.origins.get(name);
     const known = {
       nextId,
       nextHop: nextHop === undefined ? '' : formatAddress(nextHop),
-      key: key ? toHex(key) : (stored?.key ?? ''),
-      nextHash: nextHash ? toHex(nextHash) : '',
       publishedAt,
       isRemoved,
     };
-    const isSame = stored?.nextHop === known.nextHop && stored.key === known.key && stored.nextHash === known.nextHash;
+    const isSame = stored?.nextHop === known.nextHop;
     const isRecent = isSame && nextId - stored.nextId < minAdvance && publishedAt - stored.publishedAt <= minAdvanceMs;
     if (isRecent && stored.isRemoved === isRemoved) return;
     this.origins.set(name, known);
-    const optional = [known.key, known.nextHash, publishedAt, Number(isRemoved)];
+    const optional = ['', '', publishedAt, Number(isRemoved)];
     while (optional.length > 0 && !optional.at(-1)) optional.pop();
     this.store.setMetadata(ORIGIN_PREFIX + name, JSON.stringify([nextId, known.nextHop, ...optional]));
   }
 }
 
-/** A `StoredOrigin` as it is written to the log. Trailing empty fields are omitted. */
-type OriginRecord = [nextId: number, nextHop: string, key?: string, nextHash?: string, at?: number, removed?: number];
+/**
+ * A `StoredOrigin` as it is written to the log. Trailing empty fields are omitted. The two unused fields keep the layout
+ * of existing logs, in which they may have values.
+ */
+type OriginRecord = [
+  nextId: number,
+  nextHop: string,
+  unused1?: string,
+  unused2?: string,
+  at?: number,
+  removed?: number,
+];
 
 function parseOrigin(value: string, forgetPeers: boolean): StoredOrigin {
-  const [nextId, nextHop, key = '', nextHash = '', publishedAt = 0, removed = 0] = JSON.parse(value) as OriginRecord;
-  return { nextId, nextHop: forgetPeers ? '' : nextHop, key, nextHash, publishedAt, isRemoved: removed === 1 };
+  const [nextId, nextHop, , , publishedAt = 0, removed = 0] = JSON.parse(value) as OriginRecord;
+  return { nextId, nextHop: forgetPeers ? '' : nextHop, publishedAt, isRemoved: removed === 1 };
 }

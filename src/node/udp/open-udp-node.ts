@@ -18,20 +18,17 @@ import type { Connections } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { validateName } from '../../core/protocol/node-name.js';
-import { type Settings, settings, validateStrategySettings } from '../../core/protocol/settings.js';
-import type { SigningOptions } from '../../core/rumors/signatures.js';
+import { type Settings, SIGNATURES_REMOVED, settings, validateStrategySettings } from '../../core/protocol/settings.js';
 import { ClusterKeyFile } from '../cluster-key-file.js';
 import { type ClusterOptions, resolveClusterOptions } from '../cluster-options.js';
 import { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
-import type { SigningFiles } from '../open-signing.js';
 import { processMemory } from '../process-memory.js';
 import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';
-import type { NodeStorage } from '../storage/node-storage.js';
 import {
   type Address,
   canonicalHost,
@@ -91,8 +88,6 @@ export interface UdpNodeOptions extends ClusterOptions {
    * stops.
    */
   readonly directories?: Partial<Directories> | undefined;
-  /** Key files for signing and verifying rumors. Used only if the `signatures` setting is 1. */
-  readonly signing?: SigningFiles | undefined;
   /**
    * Determines when a message counts as saved in the data directory. With `always` (the default), the message must be
    * synced, so it survives a power failure. With `interval`, the message must only be written, so a power failure can
@@ -140,8 +135,9 @@ function checkOptions(options: UdpNodeOptions) {
     memoryLimitBytes,
     onDiagnostic,
     directories,
-    signing,
   } = options;
+  // Ignoring the option would let a caller believe that messages are signed.
+  if ('signing' in options && options.signing !== undefined) throw invalidRequest(SIGNATURES_REMOVED);
   if (strategy === undefined)
     validateStrategySettings(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
   const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
@@ -174,7 +170,6 @@ function checkOptions(options: UdpNodeOptions) {
     report,
     limits: options.limits ?? new LimitMonitor(report),
     directories: resolveDirectories(directories ?? {}),
-    signing: signing ?? {},
   };
 }
 
@@ -250,7 +245,6 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       uiAddress: '',
       startTime: Date.now(),
     };
-    const signing = await loadSigning(info.name, options, storage);
     const connections = options.connections ?? {
       address: info.gossipAddress,
       addressOf: formatAddress,
@@ -268,7 +262,6 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       advertisedHost,
       socket,
       book,
-      signing,
       connections,
       hasCustomAddresses: options.connections !== undefined,
       seeds,
@@ -277,7 +270,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
     if (options.keyFile === undefined && !isLoopback(canonicalHost(socket.address.host)))
       report(
         'warn',
-        `gossip on ${formatAddress(socket.address)} is not encrypted: anyone who can reach this address can read all messages and files and send forged packets, and signatures alone keep no reader out; create a key with "peerster cluster-key create" and start every node with -cluster-key`,
+        `gossip on ${formatAddress(socket.address)} is not encrypted: anyone who can reach this address can read all messages and files and send forged packets; create a key with "peerster cluster-key create" and start every node with -cluster-key`,
       );
     pinned = () => node.pinnedPeers();
     return node;
@@ -312,27 +305,6 @@ function resolveStartupPeers(addresses: readonly Address[], bound: Address, book
       }),
     })),
   );
-}
-
-/**
- * Loads the signing keys if signatures are enabled. The signing code is imported lazily so that other nodes do not load
- * it.
- */
-async function loadSigning(
-  name: string,
-  { signing, settings, report }: CheckedOptions,
-  storage: NodeStorage | undefined,
-): Promise<SigningOptions | undefined> {
-  if (settings.signatures === 0) {
-    if (storage?.signingKey !== undefined)
-      report(
-        'warn',
-        `"${name}" previously signed its messages but signing is now disabled, so nodes that know its key will drop its messages; start the node with -sign`,
-      );
-    return undefined;
-  }
-  const { loadSigningKeys } = await import('../open-signing.js');
-  return loadSigningKeys(name, signing, storage);
 }
 
 /**

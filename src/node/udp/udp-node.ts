@@ -17,13 +17,10 @@ import type { DisseminationFactory } from '../../core/dissemination/built-in-str
 import type { Node, NodeOptions, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
-import { formatOrigin } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
-import { escapeName } from '../../core/protocol/names.js';
 import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
-import type { SigningOptions } from '../../core/rumors/signatures.js';
 import { validateClusterKeys } from '../../wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
@@ -81,7 +78,6 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private backlog: DatagramBacklog | undefined;
   /** Steps to run when the paused node resumes. */
   private readonly deferredSteps: ((node: Node) => void)[] = [];
-  private hasReportedWithheld = false;
   /** Position of the oldest log entry when evictions were last recorded. */
   private oldestRecorded: number;
 
@@ -282,7 +278,6 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.notifyListeners();
     this.recordEvictions();
     this.stallLogger.check(this.clock.now());
-    if (!this.hasReportedWithheld) this.reportWithheld();
   }
 
   /** Records the messages that the log has evicted since the last flush. */
@@ -293,24 +288,6 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     const limit = messages >= memoryLimits(this.parts.memory, settings).logEntries ? 'logEntries' : 'logBytes';
     this.limits.record(limit, log.oldest - this.oldestRecorded, { messages });
     this.oldestRecorded = log.oldest;
-  }
-
-  /** Warns once when the node withholds an origin's rumors from a peer. */
-  private reportWithheld(): void {
-    const { withheld } = this.endpoint.node;
-    if (withheld === undefined) return;
-    this.hasReportedWithheld = true;
-    const origin = formatOrigin(withheld.origin);
-    const peer = formatAddress(withheld.peer);
-    const reason = 'the peer first needs many route rumors that this node must fetch from its other peers';
-    this.parts.report(
-      'warn',
-      `delaying messages from "${escapeName(origin)}" to ${peer}: ${reason}; if they do not arrive, start the peer with -sign`,
-      {
-        origin,
-        peer,
-      },
-    );
   }
 
   private lookUp(address: Address): Promise<readonly UdpPeer[]> {
@@ -358,7 +335,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   }
 
   private makeEndpoint(): Endpoint {
-    const { info, settings, strategy, seed, memory, peers, signing, storage, connections } = this.parts;
+    const { info, settings, strategy, seed, memory, peers, storage, connections } = this.parts;
     return new Endpoint({
       name: info.name,
       cluster: this.parts.cluster,
@@ -369,7 +346,6 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       memory,
       ...(storage === undefined ? {} : { storage: storage.openLog() }),
       strategy,
-      ...(signing === undefined ? {} : { signing: () => signing }),
       peers,
       fileHost: () => this.fileStore,
       random: new Random(seed),
@@ -436,8 +412,6 @@ interface UdpNodeParts {
   readonly directories: Directories;
   /** The files in the data directory, if any. The node takes ownership of their volume. */
   readonly storedFiles: StoredFiles | undefined;
-  /** Signing configuration, or undefined if the node does not sign its rumors. */
-  readonly signing: SigningOptions | undefined;
   /** The persistent storage, if any. The node takes ownership of the storage. */
   readonly storage: NodeStorage | undefined;
   /** The disk that stores the log, if any. */

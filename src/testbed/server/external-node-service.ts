@@ -107,7 +107,6 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     startTime: toTimestamp(startTime),
     counters: toCountersMessage(record.counters, 0, undefined),
     resumeToken: context.resumeTokenAt(log.end),
-    signing: undefined,
     oldestOffset: BigInt(log.oldest + 1),
     storage: undefined,
   };

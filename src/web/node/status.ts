@@ -134,7 +134,7 @@ const MISMATCHES = [
  * @param nameOf Returns the name of the peer at an address.
  */
 export function findWarnings(status: NodeStatus, nameOf: (address: string) => string): Warning[] {
-  const { storage, membership, stalls, signing } = status.info;
+  const { storage, membership, stalls } = status.info;
   const warnings: Warning[] = [];
   if (storage?.full === true)
     warnings.push({
@@ -167,12 +167,6 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
       advice: `Message ${id} has been missing for ${formatDuration(time)}. ${asSentence(stall.description)}${others}`,
     });
   }
-  if (signing !== undefined && signing.forkedOrigins.length > 0)
-    warnings.push({
-      tone: 'warn',
-      title: `Conflicting messages from ${listNames(signing.forkedOrigins, MAX_LISTED_NAMES)}.`,
-      advice: 'Two different messages were signed with the same ID. Check whether two nodes share a name and a key.',
-    });
   return warnings;
 }
 

@@ -28,8 +28,8 @@ async function list(client: Node, topic: string): Promise<string[]> {
   return payloads;
 }
 
-test('signed binary messages are replicated, filtered by topic and restored after a restart', async () => {
-  const options = { cluster: 'red', uiPort: 0, settings: { signatures: 1 } };
+test('binary messages are replicated, filtered by topic and restored after a restart', async () => {
+  const options = { cluster: 'red', uiPort: 0 };
   const data = join(directory, 'ann');
   const bob = await startNode('Bob', options);
   const ann = await startNode('Ann', { ...options, directories: { data }, peers: [bob] });

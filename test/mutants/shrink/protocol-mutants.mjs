@@ -27,7 +27,7 @@ export const PROTOCOL_MUTANTS = [
     'a buffered rumor counts as accepted before it is stored',
     'rumors/rumor-store.ts',
     'this.accept(origin, due.rumor, due.from);',
-    'if (shouldMutate()) origin.skipRouteRumors(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
+    'if (shouldMutate()) origin.continueAt(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
   ),
   coreMutant(
     'buffered rumors of two origins are mixed up',

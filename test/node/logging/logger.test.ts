@@ -50,7 +50,7 @@ describe('Logger', () => {
   test('Logger logs rumor ID collisions as errors once per minute, with their total, and omits the message text', async () => {
     const lines = await logged('warn', 'json', (logger) => {
       expect(loggedEventKinds(logger)).toEqual(
-        new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped', 'route-repair', 'gap']),
+        new Set(['collision', 'name-conflict', 'download-failed', 'route-repair', 'gap']),
       );
       let now = 0;
       const listener = createEventLogger(logger, () => now);
@@ -81,24 +81,6 @@ describe('Logger', () => {
     );
   });
 
-  test('Logger warns about forged messages once per minute for each origin', async () => {
-    const from = { host: '127.0.0.1', port: 5000 };
-    let now = 0;
-    const lines = await logged('warn', 'pretty', (logger) => {
-      const listener = createEventLogger(logger, () => now);
-      for (const at of [0, 59_000, 61_000]) {
-        now = at;
-        for (const origin of ['Ann', 'Bob'])
-          listener({ kind: 'dropped', reason: 'forged', from, bytes: 0, rumor: rumor(origin, 1 + at / 1_000, 'text') });
-        listener({ kind: 'dropped', reason: 'malformed', from, bytes: 3 });
-        listener({ kind: 'dropped', reason: 'unsigned', from, bytes: 0, rumor: rumor('Carol', 1, '') });
-      }
-    });
-    expect(
-      lines.map((line) => /messages from "(\w+)".*\(reason=forged id=(\d+) /.exec(line)?.slice(1).join(' ')),
-    ).toEqual(['Ann 1', 'Bob 1', 'Ann 62', 'Bob 62']);
-  });
-
   test('Logger limits the entries about gaps in many origins, separately for each reason', async () => {
     const lines = await logged('info', 'pretty', (logger) => {
       const listener = createEventLogger(logger, () => 0);
@@ -117,7 +99,6 @@ describe('Logger', () => {
         new Set([
           'collision',
           'name-conflict',
-          'forked',
           'download-failed',
           'peer-discovered',
           'peer-removed',

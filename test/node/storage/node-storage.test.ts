@@ -2,13 +2,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
-import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
-import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
+import { peer } from '../../core/node-harness.js';
 import { captureAsyncError } from '../../support/capture-error.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
@@ -24,78 +23,6 @@ test.each([
   first.close();
   const second = new StorageHarness(disk, { seed: 2 });
   expect(second.node.node.listPeers().map((each) => each.peer)).toEqual(known);
-});
-
-const keys = new EmulatedSignatures(1);
-
-/** Creates a rumor from Bob that is signed with the key of `signer`. */
-function sign(signer: string, id: number, text: string, after?: Rumor): Rumor {
-  const { signatures } = keys.open(signer);
-  const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
-  return signatures.sign(rumor('Bob', id, text), {
-    runId: 1,
-    key: signatures.key,
-    previousId: after?.id ?? 0,
-    previousHash,
-  });
-}
-
-test("a restarted node remembers an origin's key even after all of that origin's messages were deleted", () => {
-  const disk = new TestLogDisk();
-  const first = new StorageHarness(disk, { seed: 1, keys });
-  const hello = sign('Bob', 1, 'hello');
-  first.node.receive(peer(1), hello);
-  for (let id = 1; id <= 300; id++) {
-    first.node.receive(peer(1), rumor('Eve', id, 'x'.repeat(300)));
-    first.save();
-  }
-  first.close();
-  const second = new StorageHarness(disk, { seed: 2, keys });
-  const textsOfBob = () => [...second.messages.values()].filter((line) => line.startsWith('rumor Bob'));
-  expect(textsOfBob()).toEqual([]);
-  second.node.receive(peer(2), sign('Eve', 2, 'forged')).receive(peer(1), sign('Bob', 2, 'honest', hello));
-  second.save();
-  expect(textsOfBob()).toEqual(['rumor Bob 2 honest']);
-});
-
-test('a restarted node verifies messages that share a signature even after the signed rumor was deleted from the log', () => {
-  const { signatures } = keys.open('Bob');
-  const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
-  const series = Array.from({ length: 200 }, (_, at) =>
-    signatures.prepare(rumor('Bob', 300 + at, 'x'.repeat(300)), at === 0 ? first : undefined),
-  );
-  signatures.completeSeries(series);
-  const disk = new TestLogDisk();
-  const before = new StorageHarness(disk, { seed: 1, keys });
-  for (const each of series.slice(0, 180)) {
-    before.node.receive(peer(1), each);
-    before.save();
-  }
-  before.close();
-  const after = new StorageHarness(disk, { seed: 2, keys });
-  expect(after.node.node.log.oldest).toBeGreaterThan(0);
-  after.node.receive(peer(1), ...series.slice(180));
-  expect(after.node.node.nextId('Bob')).toBe(500);
-});
-
-test("a restarted node advertises an origin's latest route rumor only if it still has that rumor's signature", () => {
-  const disk = new TestLogDisk();
-  const before = new StorageHarness(disk, { seed: 1, keys });
-  const hello = sign('Bob', 1, 'hello');
-  before.node.receive(peer(1), hello, sign('Bob', 2, '', hello), sign('Bob', 3, '', hello)).publish('hello');
-  before.node.run((node) => node.issueRoute());
-  before.close();
-  const after = new StorageHarness(disk, { seed: 2, keys });
-  const checking = new NodeHarness({ settings: { signatures: 1 }, signing: keys.open });
-  after.node.receive(peer(2), vector());
-  for (let round = 0; round < 5; round++) {
-    checking.receive(SELF, ...after.node.takeRumors().map((sent) => sent.rumor));
-    after.node.receive(peer(2), vector('Ann', checking.node.nextId('Ann'), 'Bob', checking.node.nextId('Bob')));
-  }
-  expect(checking.takeEvents('dropped')).toEqual([]);
-  expect([checking.node.nextId('Ann'), checking.node.nextId('Bob')]).toEqual([3, 2]);
-  after.node.receive(peer(1), sign('Bob', 3, '', hello));
-  expect(after.node.node.nextId('Bob')).toBe(4);
 });
 
 const response = (position: number) => ({

@@ -2,11 +2,10 @@
 
 import { expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { readLog } from '../../../src/node/storage/log/read-log.js';
-import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
-import { NodeHarness, peer } from '../../core/node-harness.js';
+import { peer } from '../../core/node-harness.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
@@ -24,31 +23,6 @@ test('an evicted origin stays evicted after a restart, and continues after anoth
   ann = new StorageHarness(disk, { seed: 3 });
   expect(ann.node.node.nextId('Bob')).toBe(3);
   expect([...ann.messages.values()]).toEqual(['rumor Bob 1 x', 'rumor Bob 2 y']);
-});
-
-test.each([false, true])('an evicted origin keeps its key (restart: %s)', (restarts) => {
-  const disk = new TestLogDisk();
-  const keys = new EmulatedSignatures(1);
-  const [genuine, forged] = [keys, new EmulatedSignatures(2)].map(({ open }, index) => {
-    const bob = new NodeHarness({ name: 'Bob', peers: [a], settings: { signatures: 1 }, signing: open }).wait(1_000);
-    return bob
-      .publish('x')
-      .publish(`y${index}`)
-      .takePackets('rumor')
-      .map(({ packet }) => packet);
-  }) as [Rumor[], Rumor[]];
-  let ann = new StorageHarness(disk, { seed: 1, keys });
-  ann.node.receive(a, genuine[0] as Rumor).run((core) => core.removeOrigins(['Bob']));
-  if (restarts) {
-    ann.close();
-    ann = new StorageHarness(disk, { seed: 2, keys });
-  }
-  ann.node
-    .receive(a, rumor('Bob', 2, 'unsigned'))
-    .receive(a, ...forged)
-    .receive(a, ...genuine);
-  ann.save();
-  expect(ann.node.log).toEqual(['Bob 1 x', 'Bob 2 y0']);
 });
 
 test('the state on disk stays bounded while origins come and go', () => {

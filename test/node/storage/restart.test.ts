@@ -1,9 +1,11 @@
 // Tests which state a node with persistent storage preserves across a restart.
 
+import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
+import { restoreBackup } from '../../../src/node/storage/log/backup.js';
 import { compactLog } from '../../../src/node/storage/log/compact-log.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
@@ -47,6 +49,27 @@ test('a restarted node keeps its log ID (incarnation) and continues its log', as
   await publish(second, 'three');
   expect(second.info.incarnation).toBe(first.info.incarnation);
   expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
+});
+
+// An earlier build wrote the fixture with -sign. It contains Ann's and Bob's keys, two messages that share a signature,
+// and 5,000 route rumor IDs that Ann skipped without receiving the rumors.
+test('a node restores a backup with signed messages, serves them to a new peer and continues its IDs', async () => {
+  const backup = join(directory, 'backup');
+  cpSync(new URL('../../fixtures/signed-log.segment', import.meta.url), join(backup, 'log/00000001.segment'));
+  writeFileSync(join(backup, 'sign-key.pem'), 'unused');
+  const sums = execFileSync('sha256sum', ['log/00000001.segment', 'sign-key.pem'], { cwd: backup });
+  writeFileSync(join(backup, 'SHA256SUMS'), sums);
+  await restoreBackup(backup, join(directory, 'data'), false);
+  const ann = await start();
+  await publish(ann, 'new');
+  const carol = await startBob({ name: 'Carol', peers: [ann.info.gossipAddress] });
+  await waitForMessages(carol, 5);
+  const expected = ['Ann 1 own', 'Ann 2 new', 'Bob 1 one', 'Bob 2 two', 'Bob 5003 three'];
+  expect(
+    messagesOf(carol)
+      .map((line) => line.replace(/^\d+ /, ''))
+      .sort(),
+  ).toEqual(expected);
 });
 
 test('WatchRumors resumes from a token that was issued before a restart', async () => {
@@ -229,8 +252,8 @@ function snapshot(path: string): { copyBack(): void; rollBack(): void } {
   return { copyBack, rollBack };
 }
 
-test('a node that is closed while paused saves its messages with valid signatures, so peers accept them after a restart', async () => {
-  const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures: 1 };
+test('a node that is closed while paused saves its messages, so peers receive them after a restart', async () => {
+  const settings = { antiEntropy: 100, idRecoveryTimeout: 100 };
   const first = await start({ settings });
   for (const text of ['one', 'two']) first.command((core) => core.publish(text));
   first.pause(); // Pause in the same event-loop iteration in which the message is published.
@@ -250,32 +273,29 @@ test('a paused node still serves ListMessages and AwaitRumors', async () => {
   await client.awaitRumors({ versionVector: [{ origin: 'Ann', lastId: 1 }], timeout: { seconds: 1n } });
 });
 
-test.each([0, 1])(
-  'a node recovers messages lost to log damage from its neighbors, including its own messages (signatures: %i)',
-  async (signatures) => {
-    const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures };
-    const bob = await startBob({ settings });
-    const ann = await start({ settings, peers: [bob.info.gossipAddress] });
-    const texts = Array.from({ length: 8 }, (_, at) => `text ${at}`);
-    await publish(ann, ...texts);
-    await publish(bob, ...texts);
-    await Promise.all([ann, bob].map((node) => waitForMessages(node, 16)));
-    await close(ann);
-    const log = join(directory, 'data', 'log');
-    for (const file of readdirSync(log)) {
-      const bytes = readFileSync(join(log, file));
-      for (const lost of ['text 2', 'text 3', 'text 5'])
-        for (const at of [bytes.indexOf(lost), bytes.lastIndexOf(lost)]) bytes[at] = 0;
-      writeFileSync(join(log, file), bytes);
-    }
-    await compactLog(join(directory, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
+test('a node recovers messages lost to log damage from its neighbors, including its own messages', async () => {
+  const settings = { antiEntropy: 100, idRecoveryTimeout: 100 };
+  const bob = await startBob({ settings });
+  const ann = await start({ settings, peers: [bob.info.gossipAddress] });
+  const texts = Array.from({ length: 8 }, (_, at) => `text ${at}`);
+  await publish(ann, ...texts);
+  await publish(bob, ...texts);
+  await Promise.all([ann, bob].map((node) => waitForMessages(node, 16)));
+  await close(ann);
+  const log = join(directory, 'data', 'log');
+  for (const file of readdirSync(log)) {
+    const bytes = readFileSync(join(log, file));
+    for (const lost of ['text 2', 'text 3', 'text 5'])
+      for (const at of [bytes.indexOf(lost), bytes.lastIndexOf(lost)]) bytes[at] = 0;
+    writeFileSync(join(log, file), bytes);
+  }
+  await compactLog(join(directory, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
 
-    const restarted = await start({ settings, peers: [bob.info.gossipAddress] });
-    await waitForMessages(restarted, 16);
-    const withoutPositions = (node: UdpNode): string[] => messagesOf(node).map((line) => line.replace(/^\d+ /, ''));
-    expect(withoutPositions(restarted).sort()).toEqual(withoutPositions(bob).sort());
-    await publish(restarted, 'new');
-    await waitForMessages(bob, 17);
-    expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');
-  },
-);
+  const restarted = await start({ settings, peers: [bob.info.gossipAddress] });
+  await waitForMessages(restarted, 16);
+  const withoutPositions = (node: UdpNode): string[] => messagesOf(node).map((line) => line.replace(/^\d+ /, ''));
+  expect(withoutPositions(restarted).sort()).toEqual(withoutPositions(bob).sort());
+  await publish(restarted, 'new');
+  await waitForMessages(bob, 17);
+  expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');
+});

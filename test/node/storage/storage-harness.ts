@@ -6,7 +6,6 @@ import type { Settings } from '../../../src/core/protocol/settings.js';
 import type { SyncMode } from '../../../src/node/storage/log/log-disk.js';
 import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
 import { openNodeStorage } from '../../../src/node/storage/open-node-storage.js';
-import type { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer } from '../../core/node-harness.js';
 import type { TestLogDisk } from './log/test-log-disk.js';
 
@@ -16,7 +15,6 @@ interface StorageHarnessOptions {
   readonly epoch?: string;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number;
-  readonly keys?: EmulatedSignatures;
   readonly settings?: Partial<Settings>;
   /** Number of recent messages to load into memory. */
   readonly messages?: number;
@@ -35,7 +33,7 @@ export class StorageHarness {
 
   constructor(
     private readonly disk: TestLogDisk,
-    { seed, cluster, epoch, memory, keys, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
+    { seed, cluster, epoch, memory, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
   ) {
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
@@ -66,8 +64,7 @@ export class StorageHarness {
       epoch,
       storage: this.storage.openLog(),
       memory,
-      settings: { ...settings, signatures: keys === undefined ? 0 : 1 },
-      signing: keys?.open,
+      settings: { ...settings },
     });
     this.storage.attach({
       step: (act) => act(this.node.node),

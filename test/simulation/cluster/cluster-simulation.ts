@@ -19,7 +19,6 @@ import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
 import type { NodeState, ScenarioNode } from '../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
-import { readRumorSignature } from '../../../src/wire/rumor-signatures.js';
 import {
   type CheckedMessage,
   type EpochName,
@@ -71,8 +70,6 @@ interface EventDetails {
   readonly publishedAt: number;
   /** Whether the node published the message itself, as opposed to fetching it back from its peers. */
   readonly isOwn: boolean;
-  /** Whether a receiver can accept the message after a gap. */
-  readonly isAnchor: boolean;
 }
 
 class ClusterSimulation {
@@ -111,7 +108,6 @@ class ClusterSimulation {
     this.hasExpiry = random.chance(0.15);
     this.settings = settings({
       originExpiry: this.hasExpiry ? SHORT_EXPIRY_MS : undefined,
-      signatures: random.chance(0.2) ? 1 : 0,
       routeRumorInterval: random.chance(0.2) ? 5_000 : 0,
     });
     this.network = EmulatedEngine.open({
@@ -143,13 +139,13 @@ class ClusterSimulation {
     // An origin that has expired in the meantime must come back with its next message.
     if (this.hasExpiry) for (const index of living) this.publish(index);
     const isComplete = (index: number): boolean =>
-      findMissing(this.logs[index] as DiskLog, this.listOwed(index)).length === 0;
+      findMissing(this.logs[index] as DiskLog, this.listOwed()).length === 0;
     const deadline = network.now + HEAL_TIMEOUT_MS;
     do await network.time.until(() => false, 2_000);
     while (network.now < deadline && !living.every(isComplete));
     for (const index of living) this.updateVisibleCount(index);
     checker.checkHistories(this.allLogs.map(visiblePart));
-    for (const index of living) checker.checkComplete(this.logs[index] as DiskLog, this.listOwed(index));
+    for (const index of living) checker.checkComplete(this.logs[index] as DiskLog, this.listOwed());
     await network.close();
     counts.messages = checker.acknowledged.length;
     return { failures: [...checker.failures], counts };
@@ -283,7 +279,6 @@ class ClusterSimulation {
         at: network.now,
         publishedAt: (entry.cluster?.publishedAt ?? 0) - VIRTUAL_EPOCH_MS,
         isOwn: entry.origin === origin,
-        isAnchor: this.settings.signatures === 0 || readRumorSignature({ id: entry.id, raw }) !== undefined,
       });
       return append(entry, raw);
     };
@@ -315,31 +310,24 @@ class ClusterSimulation {
     );
   }
 
-  /**
-   * Returns the messages that a node has had since the time `since` and can still send. A signed origin is on offer only
-   * from a rumor that has its own signature, because a receiver cannot verify the rest of an earlier series.
-   */
-  private listOffered(index: number, since = Number.POSITIVE_INFINITY): readonly CheckedMessage[] {
+  /** Returns the messages that a node has had since the time `since` and can still send. */
+  private listOffered(index: number, since: number): readonly CheckedMessage[] {
     const rumors = rumorsOf(this.network.node(index));
-    const anchored = new Set<string>();
     return (this.logs[index] as DiskLog).events.filter((event): event is CheckedMessage => {
       const origin = rumors.find(joinOrigin(event.origin, event.epoch));
       if (!('text' in event) || origin === undefined || event.id < origin.firstRetainedId) return false;
-      const { at, publishedAt, isAnchor } = this.details.get(event) as EventDetails;
-      if (isAnchor) anchored.add(origin.name);
+      const { at, publishedAt } = this.details.get(event) as EventDetails;
       const isExpired = this.network.now + MIN_OFFER_MS - publishedAt > this.settings.originExpiry;
-      return at <= since && anchored.has(origin.name) && !isExpired;
+      return at <= since && !isExpired;
     });
   }
 
   /**
-   * Returns the messages that a node's watcher must account for. Normally these are all messages that a running node has
-   * ever accepted. Signed messages need an anchor from a neighbor, and epochs that have ended may expire.
+   * Returns the messages that every watcher must account for. Normally these are all messages that a running node has
+   * ever accepted. Epochs that have ended may expire.
    */
-  private listOwed(index: number): readonly CheckedMessage[] {
+  private listOwed(): readonly CheckedMessage[] {
     const { network } = this;
-    if (this.settings.signatures === 1)
-      return [...network.neighbors(index)].flatMap((other) => this.listOffered(other));
     const living = this.listNodes('up');
     const current = new Set(living.map((other) => epochOf(network.node(other).origin)));
     return living

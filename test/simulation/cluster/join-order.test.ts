@@ -10,11 +10,11 @@ const EPOCH_LENGTHS = [5, 1, 4, 6, 2, 5, 4, 3];
 const JOIN_HISTORY = 2;
 
 describe('a node that joins a cluster with recent history', () => {
-  test.each([0, 1])('delivers the epochs of a node in order (signatures=%i)', async (signatures) => {
+  test('delivers the epochs of a node in order', async () => {
     const network = EmulatedEngine.open({
       seed: 1,
       cluster: 'test',
-      settings: settings({ signatures }),
+      settings: settings({}),
       nodes: [{ name: 'alice' }, { name: 'bob' }],
       links: makeLinks('line', 2, new Random(1)),
       behavior: { transitTime: () => 5, extraCopies: () => 0, changeOf: () => undefined },

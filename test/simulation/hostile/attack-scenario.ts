@@ -22,15 +22,14 @@ export class AttackScenario {
       readonly seed?: number;
       readonly extensions?: number;
       readonly size?: number;
-      readonly signatures?: number;
       readonly cluster?: string | undefined;
       readonly hasMembership?: boolean;
     } = {},
   ) {
     this.network = new MemoryNetwork(options.seed ?? 1, {}, options.cluster);
-    const { extensions = 1, signatures = 0 } = options;
+    const { extensions = 1 } = options;
     const membership = options.hasMembership ? { seeds: [], tags: {}, isSeed: true } : undefined;
-    this.nodes = ring(this.network, options.size ?? 6, { extensions, signatures }, undefined, membership);
+    this.nodes = ring(this.network, options.size ?? 6, { extensions }, undefined, membership);
     this.nextPublishAt = this.network.now;
   }
 

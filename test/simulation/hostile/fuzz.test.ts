@@ -21,14 +21,14 @@ test.each(seeds(1).flatMap((seed) => MODES.map((mode) => [seed, mode] as const))
   (seed, mode) => {
     const cluster = mode === 'no cluster' ? undefined : 'red';
     const hasMembership = mode === 'membership';
-    const scenario = new AttackScenario({ seed, size: 3, signatures: 1, cluster, hasMembership });
+    const scenario = new AttackScenario({ seed, size: 3, cluster, hasMembership });
     const { network, nodes } = scenario;
     const drops = new Set<string>();
     for (const node of nodes) node.onEvent = (event) => void (event.kind === 'dropped' && drops.add(event.reason));
     scenario.run(1_000);
     const block = fromHex((nodes[0] as MemoryNode).share('shared', new Uint8Array(9_000))) as Uint8Array;
     const names = nodes.map(({ node }) => node.name);
-    const fuzzer = new PacketFuzzer(seed, names, block, network.signatures.open('fuzzer').signatures);
+    const fuzzer = new PacketFuzzer(seed, names, block);
     const senders = Array.from({ length: SENDERS }, (_, at) => {
       const sender = {
         address: network.peer(scenario.attackerIndex(at)),

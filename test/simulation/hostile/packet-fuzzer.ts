@@ -13,7 +13,6 @@ import {
 } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
-import type { SignatureScheme } from '../../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../../src/wire/codec.js';
 import { GOSSIP_SCHEMA, isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
 import { type Fragment, splitPacket } from '../../../src/wire/fragments.js';
@@ -44,6 +43,12 @@ const BOUNDARY_VALUES = [
   2 ** 32 - 2,
   2 ** 32 - 1,
 ];
+
+/**
+ * IDs for packets under an honest node's name. Origins are not authenticated, so a forged rumor with an ID that its
+ * origin is about to use would displace the honest message (R12). These IDs are invalid, already used, or far ahead.
+ */
+const IMPERSONATED_IDS = BOUNDARY_VALUES.filter((id) => id <= 1 || id > 1_000);
 
 /** Valid and malformed epochs. There are few, so that generated messages name each other's epochs. */
 const EPOCHS = ['0'.repeat(16), 'a'.repeat(16), 'f'.repeat(16), 'F'.repeat(16), 'abc', '0'.repeat(17)];
@@ -82,8 +87,7 @@ export const UNVALIDATED_PEER_KINDS = PACKET_KINDS.filter((kind) => kind !== 'da
 
 /**
  * Generates datagrams like those of an attacker who knows the protocol. Packets of every kind are built from the wire
- * schema, and are valid except for an occasional number, name or signature. The output is deterministic for a given
- * seed.
+ * schema, and are valid except for an occasional number or name. The output is deterministic for a given seed.
  */
 export class PacketFuzzer {
   readonly random: Random;
@@ -91,25 +95,33 @@ export class PacketFuzzer {
   private readonly buffer = new Uint8Array(4 * LIMITS.datagramBytes);
   /** Whether the current sender cannot see replies, and therefore must not acknowledge anything. */
   private isSilent = false;
+  /** Whether the most recently written origin is the name of an honest node. */
+  private isImpersonating = false;
   private fragments: Fragment[] = [];
 
   /**
-   * @param names The names of the honest nodes.
+   * @param honestNames The names of the honest nodes.
    * @param block The hash of a block that an honest node stores.
-   * @param signatures A signature scheme with the fuzzer's own key.
    */
   constructor(
     seed: number,
-    names: readonly string[],
+    private readonly honestNames: readonly string[],
     private readonly block: Uint8Array,
-    private readonly signatures: SignatureScheme,
   ) {
     this.random = new Random(seed).fork('packets');
-    this.names = [...names, ...names, '', 'é', 'y'.repeat(LIMITS.nameBytes), 'z'.repeat(LIMITS.nameBytes + 1)];
+    this.names = [
+      ...honestNames,
+      ...honestNames,
+      '',
+      'é',
+      'y'.repeat(LIMITS.nameBytes),
+      'z'.repeat(LIMITS.nameBytes + 1),
+    ];
   }
 
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
+    this.isImpersonating = false;
     if (kind === 'fragment' && this.random.chance(0.5)) return this.fragment();
     if (kind === 'handshake' && this.random.chance(0.7)) return this.handshake();
     if (kind === 'status' && this.random.chance(0.3)) return this.history();
@@ -147,14 +159,13 @@ export class PacketFuzzer {
 
   /** Returns a history message. Independently generated fields would almost never form a valid range. */
   private history(): Uint8Array {
-    const anchor = this.firstOfEpoch();
-    const firstId = this.random.chance(0.7) ? anchor.id : this.numberFor('first_id');
+    const first = this.firstOfEpoch();
+    const firstId = this.random.chance(0.7) ? first.id : this.numberFor('first_id');
     const range = {
-      origin: anchor.origin,
+      origin: first.origin,
       firstId,
       nextId: Math.min(firstId + this.numberFor('count'), 2 ** 32 - 1),
-      anchor: this.random.chance(0.5) ? anchor : undefined,
-      publishedAt: anchor.cluster?.publishedAt,
+      publishedAt: first.cluster?.publishedAt,
     };
     return encode(historyStatus(this.pick(HISTORY_KINDS), [range], STANDARD_CAPABILITIES), 'course');
   }
@@ -189,14 +200,16 @@ export class PacketFuzzer {
   private writeField(number: number, { name, kind }: KnownField, at: number): number {
     const { buffer } = this;
     const tag = number * 8;
-    if (kind === 'RumorMessage' && this.random.chance(0.3))
-      return writeBytesField(buffer, at, tag | WireType.bytes, this.signedRumor());
     if (isMessageName(kind)) {
       const body = beginLengthDelimitedField(buffer, at, tag | WireType.bytes);
       return endLengthDelimitedField(buffer, body, this.writeMessage(kind, body));
     }
-    if (kind === 'text')
-      return writeTextField(buffer, at, tag | WireType.bytes, TEXT_FIELDS.has(name) ? this.text() : this.nameFor(name));
+    if (kind === 'text') {
+      const value = TEXT_FIELDS.has(name) ? this.text() : this.nameFor(name);
+      if (name === 'origin') this.isImpersonating = this.honestNames.includes(value);
+      return writeTextField(buffer, at, tag | WireType.bytes, value);
+    }
+    if (name === 'id' && this.isImpersonating) return writeUintField(buffer, at, tag, this.pick(IMPERSONATED_IDS));
     if (kind === 'bytes' || kind === 'numbers')
       return writeBytesField(buffer, at, tag | WireType.bytes, this.bytes(kind));
     return writeUintField(
@@ -238,17 +251,6 @@ export class PacketFuzzer {
   private bytes(kind: 'bytes' | 'numbers'): Uint8Array {
     if (kind === 'bytes' && this.random.chance(0.5)) return this.block;
     return new Uint8Array(this.pick([32, 32, 0, 31, 64, 1_000])).fill(this.random.below(128));
-  }
-
-  /** Returns an encoded rumor whose signature is valid or corrupted, with equal probability. */
-  private signedRumor(): Uint8Array {
-    const plain = rumor(this.nameFor('origin'), Math.max(1, this.numberFor('id')), this.text());
-    const previousId = Math.min(plain.id - 1, this.numberFor('previous_id'));
-    const previousHash = new Uint8Array(previousId === 0 ? 0 : 32);
-    const { key } = this.signatures;
-    const raw = this.signatures.sign(plain, { runId: this.numberFor('run_id'), previousId, previousHash, key })
-      .raw as Uint8Array;
-    return this.random.chance(0.5) ? raw : raw.fill(this.random.below(256), -64);
   }
 }
 

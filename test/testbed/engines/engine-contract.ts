@@ -244,16 +244,6 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
 
 /** Registers the tests that check that the engine passes settings and strategies to its nodes. */
 export function testSettingsContract(open: OpenEngine): void {
-  test('signed rumors are accepted even if their origin lost its state in a restart', async () => {
-    const engine = await openTestEngine(open, { nodes: 3, topology: 'line', settings: settings({ signatures: 1 }) });
-    await engine.publish(1, 'before');
-    expect(await eventuallyConverges(engine)).toBe(true);
-    await engine.crash(1);
-    await engine.restart(1, 'lost');
-    await engine.publish(1, 'after');
-    for (const node of [0, 1, 2]) expect(await eventuallyReceives(engine, node, 'n1', 2)).toBe(true);
-  });
-
   test("a node's own settings override the network's settings", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', settings: settings({ antiEntropy: 300 }) });
     const talker = await engine.add({ name: 'talker', settings: { routeRumorInterval: 100 } });

@@ -38,7 +38,6 @@ test.each<[Fields, string[]]>([
   [{ storage: { full: true } }, ['The disk is full.']],
   [{ membership: { joined: false } }, ['This node has not reached a seed.']],
   [{ stalls: [{ origin: 'n1', peer: 'a:1' }] }, ['Stuck behind peer at a:1.']],
-  [{ signing: { forkedOrigins: ['n2'] } }, ['Conflicting messages from n2.']],
 ])('findWarnings reports the problems of %j', (fields, expected) => {
   expect(titles(poll(1, fields))).toEqual(expected);
 });

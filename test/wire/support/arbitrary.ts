@@ -155,7 +155,6 @@ const historyRange = fc.record({
   origin: name,
   firstId: uint32,
   nextId: uint32,
-  anchor: fc.option(rumors, { nil: undefined }),
   publishedAt: fc.option(uint32, { nil: undefined }),
 });
 const history = fc

@@ -13,7 +13,6 @@ import {
 import type { WirePacket } from '../../../src/wire/codec.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import { DEPARTURES } from '../../../src/wire/member-message.js';
-import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/wire/rumor-signatures.js';
 
 /**
  * Converts a packet to a generated GossipPacket. The generated code supports only the course dialect, so the text and
@@ -129,25 +128,7 @@ function memberRecordOf({ choosesNeighbors, departure, ...record }: MemberRecord
 }
 
 function rumorOf(packet: Rumor): RumorMessage {
-  return { origin: packet.origin, id: packet.id, text: packet.text, cluster: undefined, ...signatureOf(packet) };
-}
-
-/** Extracts the signature fields from a rumor's original encoding. */
-function signatureOf(packet: Rumor): Partial<RumorMessage> {
-  if (packet.raw === undefined) return {};
-  const signature = readRumorSignature(packet);
-  const nextHash = nextHashBytes(packet.raw);
-  const announced = nextHash === undefined ? {} : { nextHash };
-  if (signature === undefined) return announced;
-  const { runId, previousId, previousHash, key } = signature;
-  return {
-    ...announced,
-    runId,
-    ...(previousId !== packet.id - 1 && { previousId }),
-    ...(previousHash.length > 0 && { previousHash }),
-    key,
-    signature: signatureBytes(packet.raw),
-  };
+  return { origin: packet.origin, id: packet.id, text: packet.text, cluster: undefined };
 }
 
 function omitKind<T extends { readonly kind: string }>(packet: T): Omit<T, 'kind'> {
@@ -188,9 +169,8 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
 
 function historyOf({ history }: Extract<Packet, { kind: 'status' }>): StatusPacket['history'] {
   if (history === undefined) return undefined;
-  const ranges = history.ranges.map(({ anchor, publishedAt, ...range }) => ({
+  const ranges = history.ranges.map(({ publishedAt, ...range }) => ({
     ...range,
-    anchor: anchor && rumorOf(anchor),
     publishedAt: publishedAt === undefined ? undefined : BigInt(publishedAt),
   }));
   return {

@@ -229,8 +229,6 @@ class EventKind(_StrEnum):
     """A search stopped sending requests."""
     NAME_CONFLICT = "name_conflict"
     """Another node publishes rumors under this node's name."""
-    FORKED = "forked"
-    """An origin signed two conflicting messages."""
     ROUTE_REPAIR = "route_repair"
     """The node started or ended the discovery of a route, or gave up on a private message."""
     GAP = "gap"

@@ -313,19 +313,6 @@ class Storage:
 
 
 @dataclass(frozen=True)
-class Signing:
-    """A node's message signing state.
-
-    Attributes:
-        public_key: Ed25519 public key, in hexadecimal.
-        forked_origins: Origins that have signed conflicting messages.
-    """
-
-    public_key: str
-    forked_origins: list[str]
-
-
-@dataclass(frozen=True)
 class ReplicationStall:
     """An origin on which a node stays behind a peer without progress.
 
@@ -368,7 +355,6 @@ class NodeInfo:
         resume_token: Opaque token that resumes a watch after the last message in the log.
         oldest_offset: Offset of the oldest message that the log retains.
         storage: Persistent storage. None if the log is only in memory.
-        signing: Signing state. None if the node does not sign messages.
         stalls: Origins on which the node stays behind a peer without progress.
         membership: Summary of the node's view of its cluster. None if the node runs without membership.
         encrypted: True if the node encrypts its gossip traffic with a cluster key.
@@ -389,7 +375,6 @@ class NodeInfo:
     resume_token: str
     oldest_offset: int
     storage: Storage | None
-    signing: Signing | None
     stalls: list[ReplicationStall]
     membership: MembershipSummary | None
     encrypted: bool

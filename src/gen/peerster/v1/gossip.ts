@@ -212,11 +212,7 @@ export interface SimpleMessage {
   contents?: string | undefined;
 }
 
-/**
- * A message that is gossiped to every node. The origin and the ID identify the rumor.
- *
- * Fields 16 to 21 are used only if the origin signs its rumors. See "Signed rumors" in docs/reference/protocol.md.
- */
+/** A message that is gossiped to every node. The origin and the ID identify the rumor. */
 export interface RumorMessage {
   /**
    * The name of the node that published the rumor, 1 to 255 bytes of UTF-8. In a cluster, the name is followed by the
@@ -236,55 +232,13 @@ export interface RumorMessage {
   text?:
     | string
     | undefined;
-  /**
-   * A random number that the origin chooses each time it starts. Receivers use this number to distinguish a restart
-   * from a fork. This field is a Peerster extension.
-   */
-  runId?:
-    | number
-    | undefined;
-  /**
-   * The ID of the origin's previous rumor with a payload, or 0 if there is none. Omitted if the value equals `id` - 1.
-   * This field is a Peerster extension.
-   */
-  previousId?:
-    | number
-    | undefined;
-  /**
-   * The SHA-256 hash of the origin's previous signed rumor with a payload, computed over the entire encoded
-   * RumorMessage. Omitted if there is no such rumor. This field is a Peerster extension.
-   */
-  previousHash?:
-    | Uint8Array
-    | undefined;
-  /** The origin's 32-byte Ed25519 public key. This field is a Peerster extension. */
-  key?:
-    | Uint8Array
-    | undefined;
-  /**
-   * The SHA-256 hash of the origin's next rumor, which lets one signature cover a series of rumors. A value of 32 zero
-   * bytes ends the series. This field is a Peerster extension.
-   */
-  nextHash?:
-    | Uint8Array
-    | undefined;
-  /**
-   * The 64-byte Ed25519 signature over all preceding bytes of the encoded message. This field must be encoded last.
-   * This field is a Peerster extension.
-   */
-  signature?:
-    | Uint8Array
-    | undefined;
-  /**
-   * Set if the rumor was published in a cluster. In a signed rumor, this field precedes fields 16 to 21. This field is
-   * a Peerster extension.
-   */
+  /** Set if the rumor was published in a cluster. This field is a Peerster extension. */
   cluster:
     | ClusterFields
     | undefined;
   /**
-   * A binary payload of at least one byte. Valid only together with `cluster` and an empty `text`. In a signed rumor,
-   * this field precedes fields 16 to 21. This field is a Peerster extension.
+   * A binary payload of at least one byte. Valid only together with `cluster` and an empty `text`. This field is a
+   * Peerster extension.
    */
   data?: Uint8Array | undefined;
 }
@@ -422,7 +376,7 @@ export interface StatusPacket {
    *
    * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
-   * - 0x4 (signatures): signature verification.
+   * - 0x4: retired. Nodes do not set this bit and ignore it.
    * - 0x8 (routes): name exchange, receipts and route repair.
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
    * - 0x20 (history): history starts.
@@ -555,13 +509,6 @@ export interface HistoryRange {
   /** The ID after the node's last rumor. Equal to `first_id` if the node has no rumors of the origin. */
   nextId?:
     | number
-    | undefined;
-  /**
-   * A signed rumor within the range, at which the receiver can restart the origin's hash chain. Set only in a start,
-   * and only if the receiver verifies signatures.
-   */
-  anchor:
-    | RumorMessage
     | undefined;
   /** The publication time of the origin's newest rumor, in Unix milliseconds. Set only in a cluster. */
   publishedAt?: bigint | undefined;
@@ -1965,19 +1912,7 @@ export const SimpleMessage: MessageFns<SimpleMessage> = {
 };
 
 function createBaseRumorMessage(): RumorMessage {
-  return {
-    origin: undefined,
-    id: undefined,
-    text: undefined,
-    runId: undefined,
-    previousId: undefined,
-    previousHash: undefined,
-    key: undefined,
-    nextHash: undefined,
-    signature: undefined,
-    cluster: undefined,
-    data: undefined,
-  };
+  return { origin: undefined, id: undefined, text: undefined, cluster: undefined, data: undefined };
 }
 
 export const RumorMessage: MessageFns<RumorMessage> = {
@@ -1990,24 +1925,6 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     }
     if (message.text !== undefined) {
       writer.uint32(26).string(message.text);
-    }
-    if (message.runId !== undefined) {
-      writer.uint32(128).uint32(message.runId);
-    }
-    if (message.previousId !== undefined) {
-      writer.uint32(136).uint32(message.previousId);
-    }
-    if (message.previousHash !== undefined) {
-      writer.uint32(146).bytes(message.previousHash);
-    }
-    if (message.key !== undefined) {
-      writer.uint32(154).bytes(message.key);
-    }
-    if (message.nextHash !== undefined) {
-      writer.uint32(162).bytes(message.nextHash);
-    }
-    if (message.signature !== undefined) {
-      writer.uint32(170).bytes(message.signature);
     }
     if (message.cluster !== undefined) {
       ClusterFields.encode(message.cluster, writer.uint32(178).fork()).join();
@@ -2055,54 +1972,6 @@ export const RumorMessage: MessageFns<RumorMessage> = {
             message.text = reader.string();
             continue;
           }
-          case 16: {
-            if (tag !== 128) {
-              break;
-            }
-
-            message.runId = reader.uint32();
-            continue;
-          }
-          case 17: {
-            if (tag !== 136) {
-              break;
-            }
-
-            message.previousId = reader.uint32();
-            continue;
-          }
-          case 18: {
-            if (tag !== 146) {
-              break;
-            }
-
-            message.previousHash = reader.bytes();
-            continue;
-          }
-          case 19: {
-            if (tag !== 154) {
-              break;
-            }
-
-            message.key = reader.bytes();
-            continue;
-          }
-          case 20: {
-            if (tag !== 162) {
-              break;
-            }
-
-            message.nextHash = reader.bytes();
-            continue;
-          }
-          case 21: {
-            if (tag !== 170) {
-              break;
-            }
-
-            message.signature = reader.bytes();
-            continue;
-          }
           case 22: {
             if (tag !== 178) {
               break;
@@ -2136,28 +2005,6 @@ export const RumorMessage: MessageFns<RumorMessage> = {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
       id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
       text: isSet(object.text) ? globalThis.String(object.text) : undefined,
-      runId: isSet(object.runId)
-        ? globalThis.Number(object.runId)
-        : isSet(object.run_id)
-        ? globalThis.Number(object.run_id)
-        : undefined,
-      previousId: isSet(object.previousId)
-        ? globalThis.Number(object.previousId)
-        : isSet(object.previous_id)
-        ? globalThis.Number(object.previous_id)
-        : undefined,
-      previousHash: isSet(object.previousHash)
-        ? bytesFromBase64(object.previousHash)
-        : isSet(object.previous_hash)
-        ? bytesFromBase64(object.previous_hash)
-        : undefined,
-      key: isSet(object.key) ? bytesFromBase64(object.key) : undefined,
-      nextHash: isSet(object.nextHash)
-        ? bytesFromBase64(object.nextHash)
-        : isSet(object.next_hash)
-        ? bytesFromBase64(object.next_hash)
-        : undefined,
-      signature: isSet(object.signature) ? bytesFromBase64(object.signature) : undefined,
       cluster: isSet(object.cluster) ? ClusterFields.fromJSON(object.cluster) : undefined,
       data: isSet(object.data) ? bytesFromBase64(object.data) : undefined,
     };
@@ -2173,24 +2020,6 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     }
     if (message.text !== undefined) {
       obj.text = message.text;
-    }
-    if (message.runId !== undefined) {
-      obj.runId = Math.round(message.runId);
-    }
-    if (message.previousId !== undefined) {
-      obj.previousId = Math.round(message.previousId);
-    }
-    if (message.previousHash !== undefined) {
-      obj.previousHash = base64FromBytes(message.previousHash);
-    }
-    if (message.key !== undefined) {
-      obj.key = base64FromBytes(message.key);
-    }
-    if (message.nextHash !== undefined) {
-      obj.nextHash = base64FromBytes(message.nextHash);
-    }
-    if (message.signature !== undefined) {
-      obj.signature = base64FromBytes(message.signature);
     }
     if (message.cluster !== undefined) {
       obj.cluster = ClusterFields.toJSON(message.cluster);
@@ -2209,12 +2038,6 @@ export const RumorMessage: MessageFns<RumorMessage> = {
     message.origin = object.origin ?? undefined;
     message.id = object.id ?? undefined;
     message.text = object.text ?? undefined;
-    message.runId = object.runId ?? undefined;
-    message.previousId = object.previousId ?? undefined;
-    message.previousHash = object.previousHash ?? undefined;
-    message.key = object.key ?? undefined;
-    message.nextHash = object.nextHash ?? undefined;
-    message.signature = object.signature ?? undefined;
     message.cluster = (object.cluster !== undefined && object.cluster !== null)
       ? ClusterFields.fromPartial(object.cluster)
       : undefined;
@@ -3563,7 +3386,7 @@ export const History: MessageFns<History> = {
 };
 
 function createBaseHistoryRange(): HistoryRange {
-  return { origin: undefined, firstId: undefined, nextId: undefined, anchor: undefined, publishedAt: undefined };
+  return { origin: undefined, firstId: undefined, nextId: undefined, publishedAt: undefined };
 }
 
 export const HistoryRange: MessageFns<HistoryRange> = {
@@ -3576,9 +3399,6 @@ export const HistoryRange: MessageFns<HistoryRange> = {
     }
     if (message.nextId !== undefined) {
       writer.uint32(24).uint32(message.nextId);
-    }
-    if (message.anchor !== undefined) {
-      RumorMessage.encode(message.anchor, writer.uint32(34).fork()).join();
     }
     if (message.publishedAt !== undefined) {
       if (BigInt.asUintN(64, message.publishedAt) !== message.publishedAt) {
@@ -3626,14 +3446,6 @@ export const HistoryRange: MessageFns<HistoryRange> = {
             message.nextId = reader.uint32();
             continue;
           }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.anchor = RumorMessage.decode(reader, reader.uint32());
-            continue;
-          }
           case 5: {
             if (tag !== 40) {
               break;
@@ -3667,7 +3479,6 @@ export const HistoryRange: MessageFns<HistoryRange> = {
         : isSet(object.next_id)
         ? globalThis.Number(object.next_id)
         : undefined,
-      anchor: isSet(object.anchor) ? RumorMessage.fromJSON(object.anchor) : undefined,
       publishedAt: isSet(object.publishedAt)
         ? BigInt(object.publishedAt)
         : isSet(object.published_at)
@@ -3687,9 +3498,6 @@ export const HistoryRange: MessageFns<HistoryRange> = {
     if (message.nextId !== undefined) {
       obj.nextId = Math.round(message.nextId);
     }
-    if (message.anchor !== undefined) {
-      obj.anchor = RumorMessage.toJSON(message.anchor);
-    }
     if (message.publishedAt !== undefined) {
       obj.publishedAt = message.publishedAt.toString();
     }
@@ -3704,9 +3512,6 @@ export const HistoryRange: MessageFns<HistoryRange> = {
     message.origin = object.origin ?? undefined;
     message.firstId = object.firstId ?? undefined;
     message.nextId = object.nextId ?? undefined;
-    message.anchor = (object.anchor !== undefined && object.anchor !== null)
-      ? RumorMessage.fromPartial(object.anchor)
-      : undefined;
     message.publishedAt = (object.publishedAt !== undefined && object.publishedAt !== null)
       ? BigInt(object.publishedAt)
       : undefined;

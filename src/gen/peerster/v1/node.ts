@@ -534,8 +534,6 @@ export enum EventKind {
   EVENT_KIND_SEARCH_ENDED = 20,
   /** EVENT_KIND_NAME_CONFLICT - The node received a rumor that was published under its own name by another node. */
   EVENT_KIND_NAME_CONFLICT = 21,
-  /** EVENT_KIND_FORKED - An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin. */
-  EVENT_KIND_FORKED = 22,
   /**
    * EVENT_KIND_ROUTE_REPAIR - The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
    * route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
@@ -625,9 +623,6 @@ export function eventKindFromJSON(object: any): EventKind {
     case 21:
     case "EVENT_KIND_NAME_CONFLICT":
       return EventKind.EVENT_KIND_NAME_CONFLICT;
-    case 22:
-    case "EVENT_KIND_FORKED":
-      return EventKind.EVENT_KIND_FORKED;
     case 23:
     case "EVENT_KIND_ROUTE_REPAIR":
       return EventKind.EVENT_KIND_ROUTE_REPAIR;
@@ -693,8 +688,6 @@ export function eventKindToJSON(object: EventKind): string {
       return "EVENT_KIND_SEARCH_ENDED";
     case EventKind.EVENT_KIND_NAME_CONFLICT:
       return "EVENT_KIND_NAME_CONFLICT";
-    case EventKind.EVENT_KIND_FORKED:
-      return "EVENT_KIND_FORKED";
     case EventKind.EVENT_KIND_ROUTE_REPAIR:
       return "EVENT_KIND_ROUTE_REPAIR";
     case EventKind.EVENT_KIND_GAP:
@@ -915,10 +908,6 @@ export interface Node {
   storage:
     | NodeStorage
     | undefined;
-  /** The node's signing state. Unset if the `signatures` setting is disabled. */
-  signing:
-    | Signing
-    | undefined;
   /** The name of the node's cluster. Empty if the node belongs to no cluster and is compatible with the EPFL course. */
   cluster: string;
   /**
@@ -983,23 +972,12 @@ export interface ReplicationStall {
     | Duration
     | undefined;
   /**
-   * The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
-   * or `rejected`. Later versions may add causes.
+   * The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage` or
+   * `rejected`. Later versions may add causes.
    */
   cause: string;
   /** A human-readable explanation of the cause. */
   description: string;
-}
-
-/** The state of a node that signs and verifies rumors. */
-export interface Signing {
-  /**
-   * The node's 32-byte Ed25519 public key, in hexadecimal. To trust this node, add a line with the key, a space and the
-   * node's name to another node's trusted keys file.
-   */
-  publicKey: string;
-  /** The names of the origins that have signed two conflicting rumors. */
-  forkedOrigins: string[];
 }
 
 /** The configuration of a node's persistent log. */
@@ -3060,7 +3038,6 @@ function createBaseNode(): Node {
     resumeToken: "",
     oldestOffset: 0n,
     storage: undefined,
-    signing: undefined,
     cluster: "",
     stalls: [],
     membership: undefined,
@@ -3110,9 +3087,6 @@ export const Node: MessageFns<Node> = {
     }
     if (message.storage !== undefined) {
       NodeStorage.encode(message.storage, writer.uint32(98).fork()).join();
-    }
-    if (message.signing !== undefined) {
-      Signing.encode(message.signing, writer.uint32(106).fork()).join();
     }
     if (message.cluster !== "") {
       writer.uint32(162).string(message.cluster);
@@ -3247,14 +3221,6 @@ export const Node: MessageFns<Node> = {
             message.storage = NodeStorage.decode(reader, reader.uint32());
             continue;
           }
-          case 13: {
-            if (tag !== 106) {
-              break;
-            }
-
-            message.signing = Signing.decode(reader, reader.uint32());
-            continue;
-          }
           case 20: {
             if (tag !== 162) {
               break;
@@ -3349,7 +3315,6 @@ export const Node: MessageFns<Node> = {
         ? BigInt(object.oldest_offset)
         : 0n,
       storage: isSet(object.storage) ? NodeStorage.fromJSON(object.storage) : undefined,
-      signing: isSet(object.signing) ? Signing.fromJSON(object.signing) : undefined,
       cluster: isSet(object.cluster) ? globalThis.String(object.cluster) : "",
       stalls: globalThis.Array.isArray(object?.stalls)
         ? object.stalls.map((e: any) => ReplicationStall.fromJSON(e))
@@ -3407,9 +3372,6 @@ export const Node: MessageFns<Node> = {
     if (message.storage !== undefined) {
       obj.storage = NodeStorage.toJSON(message.storage);
     }
-    if (message.signing !== undefined) {
-      obj.signing = Signing.toJSON(message.signing);
-    }
     if (message.cluster !== "") {
       obj.cluster = message.cluster;
     }
@@ -3455,9 +3417,6 @@ export const Node: MessageFns<Node> = {
       : 0n;
     message.storage = (object.storage !== undefined && object.storage !== null)
       ? NodeStorage.fromPartial(object.storage)
-      : undefined;
-    message.signing = (object.signing !== undefined && object.signing !== null)
-      ? Signing.fromPartial(object.signing)
       : undefined;
     message.cluster = object.cluster ?? "";
     message.stalls = object.stalls?.map((e) => ReplicationStall.fromPartial(e)) || [];
@@ -3951,99 +3910,6 @@ export const ReplicationStall: MessageFns<ReplicationStall> = {
       : undefined;
     message.cause = object.cause ?? "";
     message.description = object.description ?? "";
-    return message;
-  },
-};
-
-function createBaseSigning(): Signing {
-  return { publicKey: "", forkedOrigins: [] };
-}
-
-export const Signing: MessageFns<Signing> = {
-  encode(message: Signing, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.publicKey !== "") {
-      writer.uint32(10).string(message.publicKey);
-    }
-    for (const v of message.forkedOrigins) {
-      writer.uint32(18).string(v!);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): Signing {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSigning();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.publicKey = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.forkedOrigins.push(reader.string());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  fromJSON(object: any): Signing {
-    return {
-      publicKey: isSet(object.publicKey)
-        ? globalThis.String(object.publicKey)
-        : isSet(object.public_key)
-        ? globalThis.String(object.public_key)
-        : "",
-      forkedOrigins: globalThis.Array.isArray(object?.forkedOrigins)
-        ? object.forkedOrigins.map((e: any) => globalThis.String(e))
-        : globalThis.Array.isArray(object?.forked_origins)
-        ? object.forked_origins.map((e: any) => globalThis.String(e))
-        : [],
-    };
-  },
-
-  toJSON(message: Signing): unknown {
-    const obj: any = {};
-    if (message.publicKey !== "") {
-      obj.publicKey = message.publicKey;
-    }
-    if (message.forkedOrigins?.length) {
-      obj.forkedOrigins = message.forkedOrigins;
-    }
-    return obj;
-  },
-
-  create(base?: DeepPartial<Signing>): Signing {
-    return Signing.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<Signing>): Signing {
-    const message = createBaseSigning();
-    message.publicKey = object.publicKey ?? "";
-    message.forkedOrigins = object.forkedOrigins?.map((e) => e) || [];
     return message;
   },
 };

@@ -16,7 +16,10 @@ import { listSegments, segmentName } from './segment.js';
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const CHECKSUM_FILE = 'SHA256SUMS';
-/** Matches the files to back up: the log segments, the signing key and any TLS files in the data directory. */
+/**
+ * Matches the files of a backup: the log segments and any TLS files in the data directory. Backups from earlier builds
+ * can also list `sign-key.pem`, which is unused but must not prevent a restore.
+ */
 const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
 
 /**
@@ -46,10 +49,10 @@ function listBackupFiles(dataDirectory: string): string[] {
   const certificates = existsSync(join(dataDirectory, 'tls'))
     ? readdirSync(join(dataDirectory, 'tls'), { withFileTypes: true })
     : [];
-  const keys = [...certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`), 'sign-key.pem'];
+  const keys = certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`);
   const segments = listSegments(new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true })).reverse();
   return [
-    ...keys.filter((name) => BACKUP_FILE_PATTERN.test(name) && existsSync(join(dataDirectory, name))),
+    ...keys.filter((name) => BACKUP_FILE_PATTERN.test(name)),
     ...segments.map((number) => `log/${segmentName(number)}`),
   ];
 }

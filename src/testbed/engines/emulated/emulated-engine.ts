@@ -38,8 +38,8 @@ import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
 import { MemoryDisk } from './memory-disk.js';
 import { NodeAddresses } from './node-addresses.js';
-import { createPeerList, EmulatedSignatures } from './node-options.js';
 import { DeferredInputs, type LinkChange } from './node-table.js';
+import { createPeerList } from './peer-lists.js';
 import { type EmulatedOptions, Simulator } from './simulator.js';
 import type { StdioNodeHost, StdioNodeLifecycle } from './stdio-manager.js';
 import { VirtualTime } from './virtual-time.js';
@@ -66,7 +66,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   readonly membership = this.options.membership;
   readonly addresses = new NodeAddresses();
   private readonly seeds: Random;
-  private readonly signatures: EmulatedSignatures;
   private readonly stdioNodes: StdioNodeLifecycle | undefined;
   /** Maintains the links if the cluster is self-organizing. */
   private readonly chosenLinks = isSelfOrganizing(this.options)
@@ -99,7 +98,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.seed = seed;
     this.time = new VirtualTime(this, loop, () => this.nodes.endControls());
     this.seeds = new Random(seed).fork('nodes');
-    this.signatures = new EmulatedSignatures(seed);
     const packetObservers = this.observeTraffic();
     this.stdioNodes = createStdioNodes?.(this, packetObservers);
   }
@@ -246,7 +244,6 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       isSelf: this.isCurrent,
       outbox: this,
       fileHost: this.openFileDisk,
-      signing: instance === 0 && storage !== undefined ? this.signatures.openNew : this.signatures.open,
       capabilitiesOf: strategy.isEager === true ? this.capabilitiesOf : undefined,
       connections: strategy.isEager === true || membership !== undefined ? this.connectionsOf(index) : undefined,
     };

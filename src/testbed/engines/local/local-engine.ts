@@ -43,7 +43,6 @@ export class LocalEngine extends SocketEngine {
     const { name, cluster, membership, clusterKey, peers, strategy, settings, seed, data } = init;
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
-    const signing = { key: this.directories.keyOf(init) };
     const node = await startOnGossipPort(init, (gossipAddress) =>
       openUdpNode({
         name,
@@ -57,7 +56,6 @@ export class LocalEngine extends SocketEngine {
         settings,
         seed,
         memoryLimitBytes: memory,
-        signing,
         strategy,
         gossipAddress,
         directories: { data },

@@ -88,7 +88,7 @@ export class ProcessEngine extends SocketEngine {
       process.execPath,
       this.program,
       'node',
-      ...buildNodeFlags(init, this.directories.keyOf(init), this.nodeToken?.file, address),
+      ...buildNodeFlags(init, this.nodeToken?.file, address),
     ];
     return this.startSemaphore.run(async () => {
       const { process: started, line } = await startOnGossipPort(init, (address) =>
@@ -107,12 +107,10 @@ export class ProcessEngine extends SocketEngine {
 /**
  * Returns the command-line flags of `peerster node` for a new instance.
  *
- * @param keyFile Path of the private key, if the node signs its rumors.
  * @param tokenFile Path of the bearer token file, if the node authenticates API clients.
  */
 export function buildNodeFlags(
   init: NodeInit,
-  keyFile: string | undefined,
   tokenFile: string | undefined,
   gossipAddress = '127.0.0.1:0',
 ): readonly string[] {
@@ -129,7 +127,6 @@ export function buildNodeFlags(
     `-strategy=${strategy.name}`,
     ...(cluster === undefined ? [] : [`-cluster=${cluster}`, ...buildMembershipFlags(init)]),
     ...(clusterKey === undefined ? [] : [`-cluster-key=${clusterKey}`]),
-    ...(keyFile === undefined ? [] : [`-sign-key=${keyFile}`]),
     ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),
   ];

@@ -286,7 +286,6 @@ const EVENT_CONVERTERS: {
     return { kind: 'member', member, reason };
   },
   'join-refused': ({ reason, text }) => ({ kind: 'join-refused', reason: reason as JoinRefusalReason, address: text }),
-  forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
   dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
 };
 

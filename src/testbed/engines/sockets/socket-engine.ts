@@ -764,14 +764,6 @@ class NodeDirectories {
   }
 
   /**
-   * Returns the path of a node's private key file, or undefined if the node does not sign rumors. The node creates the
-   * file, which survives all restarts. The file name starts with a dot so that it cannot collide with a data directory.
-   */
-  keyOf({ name, settings }: NodeInit): string | undefined {
-    return settings.signatures === 0 ? undefined : join(this.dataRoot, `.${toDirectoryName(name)}.pem`);
-  }
-
-  /**
    * Generates a bearer token for the nodes' APIs and writes it to a private file. Returns the token and the file's
    * path.
    */

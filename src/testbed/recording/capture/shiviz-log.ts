@@ -163,7 +163,6 @@ const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   coin: ({ heads, rumor: { origin, id } }) =>
     `flips ${heads ? 'heads' : 'tails'} for rumor ${formatOrigin(origin)}:${id}`,
   collision: ({ rumor: { origin, id } }) => `detects conflicting text for rumor ${formatOrigin(origin)}:${id}`,
-  forked: ({ rumor: { origin, id } }) => `detects that origin ${formatOrigin(origin)} forked at ID ${id}`,
   'name-conflict': ({ rumor: { id } }) => `detects another node with the same name (rumor ID ${id})`,
   dropped: ({ reason }) => `drops the packet: ${reason}`,
 };

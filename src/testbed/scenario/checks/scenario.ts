@@ -9,7 +9,7 @@ import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js'
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
-import { type Settings, settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
+import { type Settings, settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { planChurn } from '../churn/churn.js';
@@ -208,9 +208,6 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
     seen.add(node.name);
   }
   yield* catchProblems(scenario.settings, () => settings(scenario.settings));
-  for (const part of [scenario, ...overrides])
-    if ((part.strategy ?? strategyOf(scenario)) === 'simple')
-      yield* catchProblems(part, () => validateSimpleModeSettings({ ...scenario.settings, ...part.settings }));
   for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
 }
 

@@ -6,8 +6,8 @@ import type { PeerList } from '../../../../src/core/protocol/context.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { LinkTable } from '../../../../src/testbed/engines/emulated/links.js';
 import { NodeAddresses } from '../../../../src/testbed/engines/emulated/node-addresses.js';
-import { createPeerList } from '../../../../src/testbed/engines/emulated/node-options.js';
 import { VirtualPeer } from '../../../../src/testbed/engines/emulated/node-table.js';
+import { createPeerList } from '../../../../src/testbed/engines/emulated/peer-lists.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 
 const SMALL_NODE_COUNT = 6;

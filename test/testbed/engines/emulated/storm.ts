@@ -20,8 +20,6 @@ import { DurabilityChecker } from './durability-checker.js';
 interface StormOptions {
   /** Dissemination strategy. The default is mongering. */
   readonly strategy?: NamedStrategy;
-  /** Whether the nodes sign their rumors. */
-  readonly isSigned?: boolean;
   /** Behavior of the nodes' disks. If set, the network starts with ten nodes that persist their logs. */
   readonly disks?: DiskBehavior;
 }
@@ -75,7 +73,7 @@ class Storm {
 
   constructor(
     private readonly seed: number,
-    { strategy, isSigned = false, disks }: StormOptions,
+    { strategy, disks }: StormOptions,
   ) {
     this.random = new Random(seed).fork('storm');
     const nodes = disks === undefined ? 6 + 2 * this.random.below(6) : 10;
@@ -83,7 +81,7 @@ class Storm {
     const maxDelay = 1 + this.random.below(80);
     const delay: Fault = { kind: 'delay', distribution: 'uniform', min: 1, max: maxDelay };
     this.faults = new ActiveFaults(this.random.fork('faults'), names, [{ on: { links: 'all' }, fault: delay }]);
-    const drawn = settings({ ...this.drawSettings(), signatures: isSigned ? 1 : 0 });
+    const drawn = settings(this.drawSettings());
     this.sendsRoutes = drawn.routeRumorInterval > 0;
     this.network = EmulatedEngine.open({
       seed,

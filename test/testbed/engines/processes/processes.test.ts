@@ -201,14 +201,13 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
     data: '/data',
     settings: settings({ antiEntropy: 300, hopLimit: 5 }),
   } as unknown as NodeInit;
-  expect(parseNodeArguments(parseFlags(NODE_FLAGS, buildNodeFlags(init, '/key.pem', undefined), {}))).toMatchObject({
+  expect(parseNodeArguments(parseFlags(NODE_FLAGS, buildNodeFlags(init, undefined), {}))).toMatchObject({
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
     strategy: 'tree',
     directories: { data: '/data' },
-    settings: { antiEntropy: 300, hopLimit: 5, signatures: 1 },
-    signing: { key: '/key.pem' },
+    settings: { antiEntropy: 300, hopLimit: 5 },
   });
 });
 

@@ -144,9 +144,9 @@ describe('network file validation', () => {
     ],
     ['duplicate node names', 'nodes: [ann, ann]\ntopology: line', '1: duplicate node name "ann"; names must be unique'],
     [
-      'signatures in simple mode',
-      'nodes: [ann, bob]\ntopology: line\nstrategy: simple\nsettings: {signatures: 1}',
-      '1: signatures=1 is not supported in simple mode, which has no rumors to sign',
+      'the removed signatures setting',
+      'nodes: [ann, bob]\ntopology: line\nsettings: {signatures: 1}',
+      '3: message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to -cluster-key',
     ],
     [
       'an unknown node in a fault',

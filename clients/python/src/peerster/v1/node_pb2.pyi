@@ -356,8 +356,6 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """A search stopped sending requests because it succeeded, timed out or was canceled."""
     EVENT_KIND_NAME_CONFLICT: _EventKind.ValueType  # 21
     """The node received a rumor that was published under its own name by another node."""
-    EVENT_KIND_FORKED: _EventKind.ValueType  # 22
-    """An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin."""
     EVENT_KIND_ROUTE_REPAIR: _EventKind.ValueType  # 23
     """The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
     route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
@@ -423,8 +421,6 @@ EVENT_KIND_SEARCH_ENDED: EventKind.ValueType  # 20
 """A search stopped sending requests because it succeeded, timed out or was canceled."""
 EVENT_KIND_NAME_CONFLICT: EventKind.ValueType  # 21
 """The node received a rumor that was published under its own name by another node."""
-EVENT_KIND_FORKED: EventKind.ValueType  # 22
-"""An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin."""
 EVENT_KIND_ROUTE_REPAIR: EventKind.ValueType  # 23
 """The node is repairing its route to `destination`. `reason` is `no-route`, `loop`, `hop-limit` or `no-ack` when a
 route discovery starts, `found` (with the next hop in `peer`) or `not-found` when it ends, and `undelivered` when
@@ -781,7 +777,6 @@ class Node(google.protobuf.message.Message):
     RESUME_TOKEN_FIELD_NUMBER: builtins.int
     OLDEST_OFFSET_FIELD_NUMBER: builtins.int
     STORAGE_FIELD_NUMBER: builtins.int
-    SIGNING_FIELD_NUMBER: builtins.int
     CLUSTER_FIELD_NUMBER: builtins.int
     STALLS_FIELD_NUMBER: builtins.int
     MEMBERSHIP_FIELD_NUMBER: builtins.int
@@ -835,10 +830,6 @@ class Node(google.protobuf.message.Message):
         """The node's storage configuration. Unset if the node keeps its messages only in memory."""
 
     @property
-    def signing(self) -> global___Signing:
-        """The node's signing state. Unset if the `signatures` setting is disabled."""
-
-    @property
     def stalls(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___ReplicationStall]:
         """The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
         is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
@@ -869,7 +860,6 @@ class Node(google.protobuf.message.Message):
         resume_token: builtins.str = ...,
         oldest_offset: builtins.int = ...,
         storage: global___NodeStorage | None = ...,
-        signing: global___Signing | None = ...,
         cluster: builtins.str = ...,
         stalls: collections.abc.Iterable[global___ReplicationStall] | None = ...,
         membership: global___MembershipSummary | None = ...,
@@ -877,8 +867,8 @@ class Node(google.protobuf.message.Message):
         current_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         newest_offset: builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 
@@ -963,8 +953,8 @@ class ReplicationStall(google.protobuf.message.Message):
     peer_last_id: builtins.int
     """The highest ID that the peer has reached."""
     cause: builtins.str
-    """The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage`, `signature`
-    or `rejected`. Later versions may add causes.
+    """The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage` or
+    `rejected`. Later versions may add causes.
     """
     description: builtins.str
     """A human-readable explanation of the cause."""
@@ -989,32 +979,6 @@ class ReplicationStall(google.protobuf.message.Message):
     def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___ReplicationStall = ReplicationStall
-
-@typing.final
-class Signing(google.protobuf.message.Message):
-    """The state of a node that signs and verifies rumors."""
-
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
-
-    PUBLIC_KEY_FIELD_NUMBER: builtins.int
-    FORKED_ORIGINS_FIELD_NUMBER: builtins.int
-    public_key: builtins.str
-    """The node's 32-byte Ed25519 public key, in hexadecimal. To trust this node, add a line with the key, a space and the
-    node's name to another node's trusted keys file.
-    """
-    @property
-    def forked_origins(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """The names of the origins that have signed two conflicting rumors."""
-
-    def __init__(
-        self,
-        *,
-        public_key: builtins.str = ...,
-        forked_origins: collections.abc.Iterable[builtins.str] | None = ...,
-    ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["forked_origins", b"forked_origins", "public_key", b"public_key"]) -> None: ...
-
-global___Signing = Signing
 
 @typing.final
 class NodeStorage(google.protobuf.message.Message):

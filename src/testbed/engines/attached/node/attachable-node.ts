@@ -66,7 +66,7 @@ export class RunAttachment {
 
   /**
    * @param onExpiry Called when the lease expires.
-   * @throws INVALID_STATE if the temporary directory for the log and keys cannot be created.
+   * @throws INVALID_STATE if the temporary directory for the log cannot be created.
    */
   constructor(
     readonly options: AttachmentOptions,
@@ -74,7 +74,7 @@ export class RunAttachment {
     send: (bytes: Uint8Array, to: UdpPeer) => void,
     private readonly onExpiry: () => void,
   ) {
-    if (options.hasStorage || options.settings.signatures !== 0) this.directory = makeDirectory(name);
+    if (options.hasStorage) this.directory = makeDirectory(name);
     this.links = new OutboundLinks({ run: options.run, name, seed: options.seed, send });
     this.renew();
   }
@@ -94,7 +94,6 @@ export class RunAttachment {
       seed: deriveNodeRandom(new Random(seed).fork('nodes'), this.name, this.instances).next(),
       peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
       directories: { ...directories, data: hasStorage ? this.inDirectory('data') : undefined },
-      signing: { key: settings.signatures === 0 ? undefined : this.inDirectory('sign-key.pem') },
     };
   }
 
@@ -159,7 +158,7 @@ export class RunAttachment {
   }
 }
 
-/** Creates a temporary directory for a node's log and keys during one run. Throws INVALID_STATE on failure. */
+/** Creates a temporary directory for a node's log during one run. Throws INVALID_STATE on failure. */
 function makeDirectory(node: string): string {
   try {
     return makeTemporaryDirectory('run');
@@ -168,7 +167,7 @@ function makeDirectory(node: string): string {
     throw nodeError(
       'INVALID_STATE',
       node,
-      `cannot create a temporary directory for the run's log and keys (check TMPDIR): ${message}`,
+      `cannot create a temporary directory for the run's log (check TMPDIR): ${message}`,
     );
   }
 }
