@@ -10,7 +10,7 @@
 import { defineConfig } from 'vitest/config';
 import { createMutantPlugin } from './test/mutants/apply.mjs';
 
-/** Name of the mutant to apply, set by scripts/verify/mutants/main.mjs. */
+/** Name of the mutant to apply, set by scripts/verify/mutants.mjs. */
 const mutant = process.env['PEERSTER_MUTANT'];
 
 /**

@@ -94,11 +94,6 @@ function readEvents(stdout) {
   return stdout.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
 }
 
-/** Parses the output of `go test -json` into the outcomes of top-level tests. Subtests are omitted. */
-export function readGoOutcomes(cwd, stdout) {
-  return outcomesOf(cwd, readEvents(stdout)).filter(({ name, test }) => name === `${cwd} ${test}`);
-}
-
 const STATUS = { pass: 'passed', fail: 'failed', skip: 'skipped' };
 
 function outcomesOf(cwd, events) {

@@ -21,7 +21,7 @@ const PACKAGE = 'clients/python';
 const GENERATOR = ['grpcio==1.74.0', 'grpcio-tools==1.74.0', 'mypy-protobuf==3.6.0', 'setuptools<81'];
 const PROTOS = ['peerster/v1/node.proto', 'peerster/v1alpha/network.proto'];
 /** Options that disable pytest's cache directory and select the report format that `readJunit` parses. */
-export const PYTEST_OPTIONS = ['-q', '-p', 'no:cacheprovider', '-o', 'junit_family=xunit1'];
+const PYTEST_OPTIONS = ['-q', '-p', 'no:cacheprovider', '-o', 'junit_family=xunit1'];
 const PROGRAM = { PEERSTER_PROGRAM: join(ROOT, 'dist/peerster.cjs') };
 
 // Allow child processes to cache bytecode. Otherwise, Python recompiles every imported module at each startup, which

@@ -25,11 +25,10 @@ const CHECKS = {
     script: 'scripts/clients/main.mjs test',
   },
   mutants: {
-    summary: 'Applies each mutant in test/mutants and checks that a test fails.',
+    summary: 'Applies each mutant of a safety property in test/mutants, and checks that a test fails.',
     duration: 'minutes',
-    requires: 'Go and Python for the mutants of those clients',
-    usage: '[MUTANT | MODULE]...',
-    script: 'scripts/verify/mutants/main.mjs',
+    usage: '[MUTANT]...',
+    script: 'scripts/verify/mutants.mjs',
   },
   simulation: {
     summary: 'Runs the randomized network simulations with 1,000 seeds each, or replays one seed.',

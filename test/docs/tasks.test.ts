@@ -64,6 +64,7 @@ describe('task arguments', () => {
     ['false-positives', '--loads=half'],
     ['fuzz', '10M'],
     ['grading', '--students=0'],
+    ['mutants', 'misspelled'],
     ['screenshots', 'misspelled'],
     ['shrinking', 'misspelled'],
     ['simulation', '--only=misspelled'],

@@ -26,7 +26,7 @@ export function applyMutant(mutant, source) {
  */
 export function createMutantPlugin(name) {
   const mutant = MUTANTS.find((one) => one.name === name);
-  if (mutant === undefined) throw new Error(`unknown mutant "${name}": see the files in test/mutants`);
+  if (mutant === undefined) throw new Error(`unknown mutant "${name}": see test/mutants/mutants.mjs`);
   return {
     name: 'plant-mutant',
     enforce: 'pre',

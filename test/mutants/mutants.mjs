@@ -1,15 +1,5 @@
-// The mutants that the tests must catch, in one file per module. Each mutant replaces one piece of text in one file.
-import { API } from './api.mjs';
-import { CLI } from './cli.mjs';
-import { CLIENTS } from './clients.mjs';
-import { CORE } from './core.mjs';
-import { COURSEWORK } from './coursework.mjs';
-import { ENGINES } from './engines.mjs';
-import { NODE } from './node.mjs';
-import { SCENARIO } from './scenario.mjs';
-import { TESTBED } from './testbed.mjs';
-import { WEB } from './web.mjs';
-import { WIRE } from './wire.mjs';
+// Deliberate bugs that violate safety properties, each with the test file that must detect it. Each mutant quotes the
+// source code and must be updated when that code changes, so the list is limited to safety properties.
 
 /**
  * @typedef {object} Mutant
@@ -19,28 +9,227 @@ import { WIRE } from './wire.mjs';
  * @property {string} replace
  */
 
-/** @typedef {[name: string, file: string, find: string, replace: string]} MutantEntry */
+/** @type {readonly (Mutant & { testFile: string })[]} */
+export const MUTANTS = [
+  // No loss.
+  {
+    name: 'status-comparison-ignores-peer-ahead',
+    file: 'src/core/delivery/vector-comparison.ts',
+    find: 'if (nextId > origin.nextId) this.ahead.push(origin.want);',
+    replace: 'if (nextId > origin.nextId) return;',
+    testFile: 'test/core/status.test.ts',
+  },
+  {
+    name: 'unlisted-origin-is-not-repaired',
+    file: 'src/core/delivery/vector-comparison.ts',
+    find: 'this.listed.length === origins.length) return;',
+    replace: 'status.want.length > 0) return;',
+    testFile: 'test/core/status.test.ts',
+  },
+  {
+    name: 'ack-covers-one-id-too-many',
+    file: 'src/core/delivery/sender.ts',
+    find: 'transfer.indexOf(nextId)',
+    replace: 'transfer.indexOf(nextId + 1)',
+    testFile: 'test/core/mongering.test.ts',
+  },
+  {
+    name: 'buffered-rumors-are-never-released',
+    file: 'src/core/rumors/rumor-store.ts',
+    find: 'this.accept(origin, due.rumor, due.from);\n    this.onUnbuffered',
+    replace: '    return undefined;\n    this.onUnbuffered',
+    testFile: 'test/core/rumors.test.ts',
+  },
+  {
+    name: 'lost-message-range-is-not-recorded',
+    file: 'src/core/rumors/origin.ts',
+    find: 'this.lostRange = first < to ? { from: first, to } : undefined;',
+    replace: '',
+    testFile: 'test/core/lost-messages.test.ts',
+  },
+  {
+    name: 'rumor-is-dropped-at-bundle-boundary',
+    file: 'src/wire/endpoint.ts',
+    find: 'from = index;',
+    replace: 'from = index + 1;',
+    testFile: 'test/wire/endpoint.test.ts',
+  },
 
-/**
- * The directory that each module's paths are relative to, and the module's mutants.
- *
- * @type {Record<string, [directory: string, mutants: MutantEntry[]]>}
- */
-const MODULES = {
-  core: ['src/core/', CORE],
-  wire: ['src/wire/', WIRE],
-  node: ['src/node/', NODE],
-  api: ['src/api/', API],
-  scenario: ['src/testbed/scenario/', SCENARIO],
-  engines: ['src/testbed/engines/', ENGINES],
-  testbed: ['src/testbed/', TESTBED],
-  coursework: ['src/coursework/', COURSEWORK],
-  web: ['src/web/', WEB],
-  cli: ['src/cli/', CLI],
-  clients: ['clients/', CLIENTS],
-};
+  // Order and no duplicates.
+  {
+    name: 'out-of-order-rumor-is-stored',
+    file: 'src/core/rumors/rumor-store.ts',
+    find: 'if (rumor.id > nextId) return this.bufferRumor(rumor, nextId, from);',
+    replace: '',
+    testFile: 'test/core/rumors.test.ts',
+  },
+  {
+    name: 'duplicate-is-delivered-as-new',
+    file: 'src/core/rumors/rumor-store.ts',
+    find: 'rumor.id < nextId) return this.receiveOld(',
+    replace: 'rumor.id < nextId - 1) return this.receiveOld(',
+    testFile: 'test/core/rumors.test.ts',
+  },
+  {
+    name: 'duplicate-private-message-is-delivered',
+    file: 'src/core/unicast/private-messages.ts',
+    find: 'if (this.seen.has(key)) return true;',
+    replace: '',
+    testFile: 'test/core/private.test.ts',
+  },
+  {
+    name: 'resumed-watch-repeats-message',
+    file: 'src/api/service-context.ts',
+    find: 'toBatchResponse([message], message.resumeToken)',
+    replace: 'toBatchResponse([message], this.resumeTokenAt(position))',
+    testFile: 'test/api/watch.test.ts',
+  },
 
-/** @type {readonly (Mutant & { module: string })[]} */
-export const MUTANTS = Object.entries(MODULES).flatMap(([module, [directory, mutants]]) =>
-  mutants.map(([name, file, find, replace]) => ({ module, name, file: directory + file, find, replace })),
-);
+  // Durability.
+  {
+    name: 'receipt-precedes-sync',
+    file: 'src/core/delivery/receipt-issuer.ts',
+    find: 'durable.persistedEnd >= next',
+    replace: 'next >= 0',
+    testFile: 'test/core/replicas.test.ts',
+  },
+  {
+    name: 'send-returns-before-sync',
+    file: 'src/api/methods/send.ts',
+    find: 'if (storage === undefined) return response;',
+    replace: 'return response;',
+    testFile: 'test/api/batch.test.ts',
+  },
+  {
+    name: 'default-sync-mode-is-interval',
+    file: 'src/node/udp/open-udp-node.ts',
+    find: "options.sync ?? 'always'",
+    replace: "options.sync ?? 'interval'",
+    testFile: 'test/node/udp/udp-node.test.ts',
+  },
+  {
+    name: 'node-continues-after-disk-failure',
+    file: 'src/node/storage/node-storage.ts',
+    find: 'if (store.failure !== undefined) return this.fail(store.failure);',
+    replace: 'if (store.failure !== undefined) return;',
+    testFile: 'test/node/storage/node-storage.test.ts',
+  },
+  {
+    name: 'restored-backup-is-not-detected',
+    file: 'src/node/storage/log/read-log.ts',
+    find: 'if (identity !== last.identity)',
+    replace: "if (identity === '')",
+    testFile: 'test/node/storage/log/log-directory.test.ts',
+  },
+  {
+    name: 'removed-peer-counts-as-replica',
+    file: 'src/core/delivery/replica-tracker.ts',
+    find: 'confirmations.delete(peer);',
+    replace: '',
+    testFile: 'test/core/peers.test.ts',
+  },
+
+  // Authentication and integrity.
+  {
+    name: 'replayed-datagrams-are-accepted',
+    file: 'src/wire/encryption/session.ts',
+    find: "if (!this.window.isFresh(counter)) return 'replayed';",
+    replace: '',
+    testFile: 'test/wire/encryption.test.ts',
+  },
+  {
+    name: 'forged-counter-moves-the-replay-window',
+    file: 'src/wire/encryption/session.ts',
+    find: "if (plaintext === undefined) return 'forged';",
+    replace: "if (plaintext === undefined) return (this.window.add(counter), 'forged');",
+    testFile: 'test/wire/encryption.test.ts',
+  },
+  {
+    name: 'both-directions-share-a-key',
+    file: 'src/wire/encryption/handshake.ts',
+    find: '`peerster ${purpose} ${this.cluster}`',
+    replace: '`peerster ${this.cluster}`',
+    testFile: 'test/wire/encryption.test.ts',
+  },
+  {
+    name: 'hello-reply-is-not-authenticated',
+    file: 'src/wire/encryption/handshake.ts',
+    find: 'if (!this.hasValidMac(reply, key, nonce)) return undefined;',
+    replace: '',
+    testFile: 'test/wire/encryption.test.ts',
+  },
+  {
+    name: 'removed-key-keeps-its-sessions',
+    file: 'src/wire/encryption/encryption-layer.ts',
+    find: '!this.keys.includes(parameters.key)',
+    replace: 'false',
+    testFile: 'test/wire/encryption.test.ts',
+  },
+  {
+    name: 'revoked-token-keeps-stream-open',
+    file: 'src/api/access/access-control.ts',
+    find: 'if (scope !== undefined) this.trackCall(call);',
+    replace: '',
+    testFile: 'test/api/access/access.test.ts',
+  },
+  {
+    name: 'token-accepted-without-tls',
+    file: 'src/api/access/access-control.ts',
+    find: '|| (this.usesTls && !isEncrypted(socket))',
+    replace: '',
+    testFile: 'test/api/access/access.test.ts',
+  },
+  {
+    name: 'chunk-hash-is-not-verified',
+    file: 'src/core/files/files.ts',
+    find: "if (data.length > CHUNK_BYTES || !bytesEqual(this.host.sha256(data), hashValue)) return 'bad-data';",
+    replace: "if (data.length > CHUNK_BYTES) return 'bad-data';",
+    testFile: 'test/core/files/downloads.test.ts',
+  },
+
+  // Amplification.
+  {
+    name: 'cookie-ignores-the-address',
+    file: 'src/wire/encryption/handshake.ts',
+    find: 'COOKIE_PERIOD_MS)} ${address}`',
+    replace: 'COOKIE_PERIOD_MS)}`',
+    testFile: 'test/wire/encryption.test.ts',
+  },
+  {
+    name: 'unvalidated-peer-receives-strategy-message',
+    file: 'src/core/dissemination/strategy-context.ts',
+    find: 'peers.isUnvalidated(peer)',
+    replace: 'false',
+    testFile: 'test/core/strategies.test.ts',
+  },
+  {
+    name: 'status-replies-are-not-rate-limited',
+    file: 'src/core/delivery/delivery.ts',
+    find: '< settings.minStatusReplyInterval)',
+    replace: '< 0)',
+    testFile: 'test/core/status.test.ts',
+  },
+  {
+    name: 'search-budget-is-not-decremented',
+    file: 'src/core/search/search-requests.ts',
+    find: 'Math.max(0, budget - 1)',
+    replace: 'Math.max(0, budget)',
+    testFile: 'test/core/search-functions.test.ts',
+  },
+
+  // Confinement of untrusted files.
+  {
+    name: 'file-name-allows-path-traversal',
+    file: 'src/core/files/base-name.ts',
+    find: "const base = name.slice(Math.max(name.lastIndexOf('/'), name.lastIndexOf('\\\\')) + 1);",
+    replace: 'const base = name;',
+    testFile: 'test/core/files/downloads.test.ts',
+  },
+  {
+    name: 'archive-file-count-is-unlimited',
+    file: 'src/coursework/grader/unpack.ts',
+    find: 'this.files += 1 + implied.length;',
+    replace: '',
+    testFile: 'test/coursework/grader/find-submissions.test.ts',
+  },
+];

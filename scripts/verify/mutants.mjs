@@ -1,0 +1,41 @@
+// Mutation testing. Checks that the test file of each mutant in test/mutants/mutants.mjs fails with the mutant and
+// passes without it. Vitest applies the mutant in memory, so no source file is modified.
+//
+//   node scripts/verify/mutants.mjs [MUTANT]...
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { MUTANTS } from '../../test/mutants/mutants.mjs';
+import { runFunctionCheck } from '../check/function-check.mjs';
+import { printSummary } from '../check/outcomes.mjs';
+import { run, runCheck } from '../check/run.mjs';
+import { requireKnownNames } from '../lib/arguments.mjs';
+
+const VITEST = 'node_modules/.bin/vitest';
+
+const names = process.argv.slice(2);
+requireKnownNames(
+  'MUTANT',
+  names,
+  MUTANTS.map(({ name }) => name),
+);
+const mutants = MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name));
+
+mkdirSync('.cache', { recursive: true });
+const outcomes = [];
+for (const mutant of mutants) outcomes.push(await runFunctionCheck(mutant.name, () => assertDetected(mutant)));
+const testFiles = new Set(mutants.map(({ testFile }) => testFile));
+outcomes.push(...(await runCheck('the tests pass without a mutant', VITEST, ['run', ...testFiles])));
+process.exit(printSummary(outcomes).status);
+
+/**
+ * Throws unless a test fails with the mutant. The exit status of Vitest is not enough, because it is also nonzero if
+ * the mutant does not compile or the test file does not exist.
+ */
+async function assertDetected({ name, testFile }) {
+  const report = `.cache/mutant-${name}.json`;
+  rmSync(report, { force: true });
+  const argv = ['run', '--bail=1', '--reporter=default', '--reporter=json', `--outputFile=${report}`, testFile];
+  const { output } = await run(VITEST, argv, { env: { PEERSTER_MUTANT: name } });
+  const isDetected = existsSync(report) && JSON.parse(readFileSync(report, 'utf8')).numFailedTests > 0;
+  assert.ok(isDetected, `no test in ${testFile} failed with the mutant\n${output}`);
+}
