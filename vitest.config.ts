@@ -25,15 +25,6 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 
 /** Matches all test files. Projects exclude the files that they do not run. */
 const ALL_TESTS = ['test/**/*.test.ts'];
-/** Simulations that take minutes and overlap with smaller tests. `make verify CHECK=extended` runs them. */
-const SLOW_SIMULATIONS = [
-  'example-strategies',
-  'go-nodes',
-  'idle',
-  'no-false-violations',
-  'tree-faults',
-  'unicast',
-].map((name) => `test/simulation/**/${name}.test.ts`);
 const SUBPROCESS_TESTS = ['test/e2e/**', 'test/clients/live/**'];
 /** Slower in-process tests, which use sockets, certificates, disks or whole networks. */
 const NETWORK_TESTS = [
@@ -58,7 +49,7 @@ const IN_PROCESS_PROJECT = {
     name: 'in-process',
     isolate: false,
     include: ALL_TESTS,
-    exclude: [...SUBPROCESS_TESTS, ...SLOW_SIMULATIONS],
+    exclude: SUBPROCESS_TESTS,
     testTimeout: 600_000,
     // One more worker than a small machine has cores, because many tests wait for sockets and disks.
     maxWorkers: 3,

@@ -13,7 +13,10 @@ import { loadExampleStrategy, type RoundBasedResult, simulateRounds } from '../.
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { openSimulator, type Simulator } from '../support/simulator.js';
-import { inThoroughMode } from '../support/thorough.js';
+import { IS_THOROUGH } from '../support/thorough.js';
+
+/** Network sizes. `make test` uses smaller networks, in which the same results hold. */
+const NODES = IS_THOROUGH ? { pull: 300, hyParView: 300, plumtree: 1_000 } : { pull: 60, hyParView: 80, plumtree: 200 };
 
 /** Runs a strategy with seeds 1 to `seeds` and returns the mean of each metric. */
 function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): RoundBasedResult {
@@ -30,17 +33,17 @@ describe('push-pull', () => {
   });
 });
 
-// The tolerances are at least two standard deviations of the mean of five runs. The seeds are fixed.
-inThoroughMode(() =>
-  test.each(DEMERS_COUNTER.slice(1, 2))(
-    'rumor mongering with feedback and a counter (k = $k) reproduces the residue, traffic and delay in table 1 of Demers et al.',
-    async ({ k, ...published }) => {
-      const measured = meansOf(await loadExampleStrategy(`counter.ts?k=${k}`), 1_000, 5, 12);
-      expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01);
-      expect(Math.abs(measured.traffic - published.traffic)).toBeLessThan(0.15);
-      expect(Math.abs(measured.last - published.last)).toBeLessThan(1.5);
-    },
-  ),
+test.each(DEMERS_COUNTER.slice(1, 2))(
+  'rumor mongering with feedback and a counter (k = $k) reproduces the residue, traffic and delay in table 1 of Demers et al.',
+  async ({ k, ...published }) => {
+    const runs = IS_THOROUGH ? 5 : 1;
+    // The tolerances are at least two standard deviations of the mean of the runs. The seeds are fixed.
+    const scale = Math.sqrt(5 / runs);
+    const measured = meansOf(await loadExampleStrategy(`counter.ts?k=${k}`), 1_000, runs, 12);
+    expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01 * scale);
+    expect(Math.abs(measured.traffic - published.traffic)).toBeLessThan(0.15 * scale);
+    expect(Math.abs(measured.last - published.last)).toBeLessThan(1.5 * scale);
+  },
 );
 
 /** A random 5-regular graph of Plumtree nodes, in which node 0 publishes. */
@@ -110,7 +113,7 @@ describe('the pull strategy with a counter', () => {
       [70, 1_000].map((cycle) =>
         runExample(
           'pull.yaml',
-          'nodes=300',
+          `nodes=${NODES.pull}`,
           '.k=2',
           `.cycle=${cycle}`,
           `warmUp=${14 * cycle}ms`,
@@ -126,7 +129,7 @@ describe('the pull strategy with a counter', () => {
 
 describe('HyParView', () => {
   test('HyParView gives nearly every node an in-degree of five and a full passive view', async () => {
-    const { measures, numbers } = await runExample('hyparview.yaml', 'nodes=300', 'timeline=[]');
+    const { measures, numbers } = await runExample('hyparview.yaml', `nodes=${NODES.hyParView}`, 'timeline=[]');
     expect(measures['in_degree']).toMatchObject({ median: 5 });
     expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);
     expect(measures['passive']?.mean).toBeGreaterThan(29.9);
@@ -134,7 +137,7 @@ describe('HyParView', () => {
   });
 
   test('HyParView reaches all surviving nodes after half of the nodes crash', async () => {
-    const { numbers } = await runExample('hyparview.yaml', 'nodes=300');
+    const { numbers } = await runExample('hyparview.yaml', `nodes=${NODES.hyParView}`);
     expect(numbers.residue).toBe(0);
   });
 });
@@ -160,12 +163,13 @@ describe('the peer sampling service', () => {
 
 describe('Plumtree', () => {
   test('Plumtree sends no duplicates after the first rumor has built the tree', async () => {
-    const network = new PlumtreeNetwork(1_000, await loadExampleStrategy('plumtree.ts'));
+    const network = new PlumtreeNetwork(NODES.plumtree, await loadExampleStrategy('plumtree.ts'));
     expect(
       network.publish().redundancy,
       'the first rumor is flooded over the other four links of each node',
     ).toBeCloseTo(3, 1);
-    for (let rumor = 2; rumor <= 5; rumor++) expect(network.publish()).toEqual({ reached: 999, redundancy: 0 });
+    for (let rumor = 2; rumor <= 5; rumor++)
+      expect(network.publish()).toEqual({ reached: NODES.plumtree - 1, redundancy: 0 });
   });
 
   test('Plumtree repairs its tree without anti-entropy after 10% of the nodes crash', async () => {

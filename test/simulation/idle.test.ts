@@ -54,7 +54,7 @@ describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (
     network.run(2_000);
     injectRumors(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
     network.run(20_000);
-  }, 120_000);
+  }, 600_000); // Like the tests, the setup runs at low CPU priority.
 
   /** Advances time by `ms` and returns the total number of bytes that the nodes sent. */
   function bytesWithin(ms: number): number {

@@ -13,7 +13,7 @@ import {
   seededLinks,
   simulateBroadcasts,
 } from '../support/spread.js';
-import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 
 /** Simulates a 4-regular graph of 25 nodes with 100 ms links at 50 messages per second. */
 function simulateSmallNetwork(seed: number, changes: Partial<SpreadOptions> = {}): Spread {
@@ -44,15 +44,13 @@ describe('tree strategy', () => {
     expect(quantile(latencyStretch(first), 0.9)).toBeLessThanOrEqual(1.5);
   });
 
-  inThoroughMode(() =>
-    test.each(seeds(1))(
-      'the 95th percentile of delivery time is at most 1.2 s when a fifth of the datagrams are lost (seed %i)',
-      (seed) => {
-        const times = simulateSmallNetwork(seed, { loss: 0.2, messages: 600 }).messages.map(({ ms }) => ms);
-        expect(quantile(times, 0.95), replayHint(seed)).toBeLessThanOrEqual(1_200);
-        expect(Math.max(...times), replayHint(seed)).toBeLessThan(10_000);
-      },
-    ),
+  test.each(seeds(1))(
+    'the 95th percentile of delivery time is at most 1.2 s when a fifth of the datagrams are lost (seed %i)',
+    (seed) => {
+      const times = simulateSmallNetwork(seed, { loss: 0.2, messages: 600 }).messages.map(({ ms }) => ms);
+      expect(quantile(times, 0.95), replayHint(seed)).toBeLessThanOrEqual(1_200);
+      expect(Math.max(...times), replayHint(seed)).toBeLessThan(10_000);
+    },
   );
 });
 

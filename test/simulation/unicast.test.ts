@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
 import { replayHint, seeds } from '../support/seeds.js';
+import { IS_THOROUGH } from '../support/thorough.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
 
-const SEEDS = seeds(6);
+const SEEDS = seeds(IS_THOROUGH ? 6 : 3);
 
 describe('routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts', () => {
   test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, () => {
@@ -15,7 +16,7 @@ describe('routing, private messages and searches under packet loss, duplication,
       messages.arrived += outcome.messages.arrived;
     }
     // Private messages are not retransmitted, so some are lost. The test is meaningful only if some arrive.
-    expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 5 ? messages.sent / 10 : 0);
+    expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 2 ? messages.sent / 10 : 0);
   });
 
   test('a unicast simulation gives identical results whether packets are passed as objects or encoded and decoded', () => {
