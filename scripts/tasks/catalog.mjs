@@ -12,17 +12,10 @@
 /** @type {Record<string, Task>} */
 const CHECKS = {
   extended: {
-    summary: 'Runs every variant of the tests that `make test` samples, and checks generated code and the npm package.',
+    summary: 'Runs every variant of the tests that `make test` samples, and checks generated code and the packages.',
     duration: 'several times as long as `make test`',
     requires: 'Chromium, Go, Python',
     script: 'scripts/verify/extended.mjs',
-  },
-  clients: {
-    summary: 'Tests the client libraries, including the Go race detector and installation of their packages.',
-    duration: 'minutes',
-    requires: 'Go, Python',
-    usage: '[python] [go] [typescript]',
-    script: 'scripts/clients/main.mjs test',
   },
   mutants: {
     summary: 'Applies each mutant of a safety property in test/mutants, and checks that a test fails.',
@@ -128,13 +121,6 @@ const CHECKS = {
     duration: 'hours',
     usage: '[--runs=200] [--loads=0,50,100] [--concurrency=1]',
     script: 'scripts/verify/false-positives.mjs',
-  },
-  grading: {
-    summary: 'Grades a synthetic class from a Moodle archive, and checks that only the faulty submissions lose points.',
-    duration: '15 minutes',
-    requires: 'Go',
-    usage: '[--students=60] [--profile=2018|2021] [--jobs=N]',
-    script: 'scripts/verify/grading/main.mjs',
   },
   'grading-variants': {
     summary: 'Grades every variant of the test nodes, and checks that the printed commands reproduce each failure.',

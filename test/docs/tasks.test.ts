@@ -63,7 +63,6 @@ describe('task arguments', () => {
     ['false-positives', '--concurrency=0'],
     ['false-positives', '--loads=half'],
     ['fuzz', '10M'],
-    ['grading', '--students=0'],
     ['mutants', 'misspelled'],
     ['screenshots', 'misspelled'],
     ['shrinking', 'misspelled'],
