@@ -1,4 +1,5 @@
 // The long-running tasks behind `make verify` and `make figures`. To add a task, add an entry here.
+// .github/workflows/nightly.yml runs every check with its default arguments.
 
 /**
  * @typedef {object} Task

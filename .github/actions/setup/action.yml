@@ -1,0 +1,31 @@
+name: Set up the test environment
+description: Installs Node.js, Go and the system packages that the tests need, and selects the browser.
+
+inputs:
+  node-version:
+    description: Major version of Node.js.
+    required: true
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v5
+      with:
+        node-version: ${{ inputs.node-version }}
+        cache: npm
+    - uses: actions/setup-go@v6
+      with:
+        go-version: stable
+        cache-dependency-path: "**/go.sum"
+    - name: Install system packages
+      shell: bash
+      run: |
+        sudo apt-get update
+        sudo apt-get install --yes --no-install-recommends bubblewrap iproute2 python3-venv
+    - name: Allow the user namespaces that the sandbox needs
+      shell: bash
+      run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
+    # The runner image includes Google Chrome. Ubuntu's own Chromium is only available as a snap.
+    - name: Select the browser
+      shell: bash
+      run: echo PEERSTER_BROWSER=/usr/bin/google-chrome >>"$GITHUB_ENV"

@@ -1,0 +1,63 @@
+# Runs each long-running check in its own job. The list of checks is read from scripts/tasks/catalog.mjs, so a new
+# check is scheduled automatically.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    name: List the checks
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      checks: ${{ steps.catalog.outputs.checks }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Read the catalog
+        id: catalog
+        run: |
+          node --input-type=module >>"$GITHUB_OUTPUT" <<'EOF'
+          import { CATALOG } from './scripts/tasks/catalog.mjs';
+          console.log(`checks=${JSON.stringify(Object.keys(CATALOG.verify.tasks))}`);
+          EOF
+
+  verify:
+    name: ${{ matrix.check }} ${{ matrix.args }}
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        check: ${{ fromJSON(needs.list.outputs.checks) }}
+        args: [""]
+        include:
+          # Adds a job, because the default arguments cover only the protocol mutants.
+          - { check: shrinking, args: nodes }
+          # These checks install system packages and start containers.
+          - { check: containers, root: true }
+          - { check: cluster, root: true }
+    env:
+      CHECK: ${{ matrix.check }}
+      ARGS: ${{ matrix.args }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          node-version: 22
+      - name: Run the check
+        if: ${{ !matrix.root }}
+        run: make verify CHECK="$CHECK" ARGS="$ARGS"
+      - name: Run the check as root
+        if: ${{ matrix.root }}
+        run: sudo env CI="$CI" PATH="$PATH" make verify CHECK="$CHECK" ARGS="$ARGS"
