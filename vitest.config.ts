@@ -144,7 +144,7 @@ export default defineConfig({
           name: 'clients',
           isolate: false,
           include: ['test/clients/live/**/*.test.ts'],
-          globalSetup: ['test/support/build.ts'],
+          globalSetup: ['test/support/build.ts', 'test/clients/live/setup.ts'],
           testTimeout: 120_000,
           retry: REAL_TIME_RETRIES,
           sequence: { groupOrder: 4 },

@@ -6,6 +6,7 @@
 // Each static check counts as one test. See `printSummary` in outcomes.mjs for skipped and flaky tests.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { precompileGo } from '../clients/go.mjs';
 import { testClients } from '../clients/main.mjs';
 import { printSummary } from './outcomes.mjs';
 import { initDefaultSeed } from './retry.mjs';
@@ -24,7 +25,7 @@ async function runCpuBoundChecks() {
  * than all at once.
  */
 async function runPrograms() {
-  const built = await runCheck('build', 'node', ['scripts/build/main.mjs']);
+  const built = (await Promise.all([runCheck('build', 'node', ['scripts/build/main.mjs']), precompileGo()])).flat();
   process.env.PEERSTER_BUILT = '1'; // Prevents test/support/build.ts from building again.
   const first = await runTests(['e2e']);
   // The web tests use only one worker, so the client tests can run at the same time.

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { addRunnerFailure, firstLine, formatCounts } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
 import { run, runCheck, runOrThrow } from '../check/run.mjs';
+import { checkTool } from '../lib/tools.mjs';
 
 const MODULE = 'clients/go';
 const GENERATORS = [
@@ -22,6 +23,16 @@ const ENV = { PEERSTER_PROGRAM: join(process.cwd(), 'dist/peerster.cjs') };
 const GRADER = 'examples/grader';
 const NODE_LIBRARY = 'clients/go/gossipnode';
 const NODE = 'examples/node';
+
+/**
+ * Compiles the Go client, gRPC and the parts of the standard library that the tests use, and resolves to the outcomes.
+ * Go commands share only finished results through the build cache. If the cache is empty, tests that start at the same
+ * time would each compile these packages.
+ */
+export async function precompileGo() {
+  if (checkTool('go') !== undefined) return []; // The tests that need Go report that it is missing.
+  return runCheck('go: build', 'go', ['build', './...', 'testing'], { cwd: MODULE });
+}
 
 /**
  * Runs the tests of all Go modules and resolves to the outcomes. If `isThorough` is set, the run also includes
