@@ -1,7 +1,7 @@
 // The list of commands, the top-level help and the version output. The launcher calls `tryPrintHelpOrVersion` to print
 // help and version without loading the program bundle.
 
-import { SIGNATURES_REMOVED } from '../core/protocol/settings.js';
+import { SIGNATURES_REMOVED } from '../core/protocol/errors.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
 import type { Io } from './io.js';

@@ -8,8 +8,9 @@ import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metr
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
+import { SIGNATURES_REMOVED } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { SETTING_NAMES, SIGNATURES_REMOVED, validateStrategySettings } from '../../core/protocol/settings.js';
+import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';

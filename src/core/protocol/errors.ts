@@ -96,3 +96,7 @@ export function isDiskFullError(error: unknown): boolean {
   const code = error instanceof PeersterError ? error.metadata['system'] : (error as { readonly code?: unknown }).code;
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
+
+/** The error message for every flag, option and setting of message signatures, which no longer exist. */
+export const SIGNATURES_REMOVED =
+  'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with -cluster-key';

@@ -1,7 +1,7 @@
 // The configurable protocol parameters. Flags, network files and docs/reference/settings.md are all derived from
 // `SETTING_DEFINITIONS`. See limits.ts for the limits that users cannot change.
 
-import { invalidSetting, PeersterError } from './errors.js';
+import { invalidSetting, PeersterError, SIGNATURES_REMOVED } from './errors.js';
 import { LIMITS } from './limits.js';
 
 /** The unit, default and valid range of a protocol setting. */
@@ -561,10 +561,6 @@ export const SETTING_DEFINITIONS = {
 
 export type SettingName = keyof typeof SETTING_DEFINITIONS;
 export type Settings = { readonly [K in SettingName]: number };
-
-/** The error message for every flag, option and setting of message signatures, which no longer exist. */
-export const SIGNATURES_REMOVED =
-  'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with -cluster-key';
 
 export const SETTING_NAMES = Object.keys(SETTING_DEFINITIONS) as readonly SettingName[];
 export const DEFAULT_SETTINGS: Settings = settings({});
