@@ -165,7 +165,7 @@ assert: [inOrder, noneLost, { delivered: { within: 5 s } }]
 - **Nodes** are selected by name or by a pattern, in which \`*\` matches any sequence of characters and \`?\` matches one character. A percentage selects nodes at random. For example, \`{ at: 5 s, crash: 30% }\` crashes 30% of the running nodes.
 - **Aliases** (\`*name\`) repeat the value of their anchor (\`&name\`), including changes made with \`--set\` or \`--vary\`. If a change replaces a whole map that contains the anchor, the alias keeps its original value. Quote patterns that start with \`*\` so that YAML does not read them as aliases.
 - **Lists** with a single entry can be written as that entry alone.
-- **Unused values**, such as a setting of another dissemination strategy or an unrecognized column in a graph file, produce a note in \`network run\`, \`sweep\` and \`diff\`. An unused setting is an error unless a built-in strategy is selected explicitly.
+- **Unused values**, such as a setting of another dissemination strategy or an unrecognized column in a graph file, produce a note in \`network run\` and \`sweep\`. An unused setting is an error unless a built-in strategy is selected explicitly.
 - **Errors** in a file are reported together, each with its line number and a suggested fix.`;
 
 export function networkFileReference() {

@@ -15,7 +15,7 @@ describe('peerster network --help', () => {
   test('network --help lists every subcommand under a heading', async () => {
     expect(await readGroups('commands')).toEqual({
       'Server commands': ['up', 'serve'],
-      'Network file commands': ['run', 'check', 'diff', 'sweep', 'shrink', 'render'],
+      'Network file commands': ['run', 'check', 'sweep', 'shrink', 'render'],
       'Management commands': ['create', 'list', 'get', 'delete', 'advance', 'run-until'],
       'Inspection commands': ['watch', 'explain', 'report'],
       'Fault injection commands': ['fault', 'partition', 'heal', 'crash', 'restart', 'pause', 'resume'],

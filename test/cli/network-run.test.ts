@@ -321,28 +321,6 @@ describe('peerster network run', () => {
     expect(arrived?.length).toBeGreaterThan(20);
     expect(sent?.length).toBeGreaterThan(arrived?.length ?? 0);
   });
-
-  test('--shiviz writes one section per run and rejects networks with more than 1,000 nodes', async () => {
-    const log = join(directory, 'clocks.log');
-    await network(
-      'run',
-      file('clocks.yaml', PASSING_NETWORK),
-      '--compare',
-      'tree,mongering',
-      '--runs',
-      '2',
-      '--shiviz',
-      log,
-    );
-    expect(readFileSync(log, 'utf8').match(/^=== .* ===$/gm)).toEqual(
-      ['tree', 'mongering'].flatMap((strategy) => [1, 2].map((seed) => `=== ${strategy}, seed ${seed} ===`)),
-    );
-    const large = await network('run', file('large.yaml', 'nodes: 1001\ntopology: ring\n'), '--shiviz', log);
-    expect([large.status, large.io.stderr]).toEqual([
-      2,
-      expect.stringMatching(/--shiviz supports at most 1,000 nodes/),
-    ]);
-  });
 });
 
 describe('peerster network check', () => {

@@ -1,4 +1,4 @@
-// Tests stdio nodes in the emulated engine: determinism, comparison of runs, shrinking and error reporting. Also runs
+// Tests stdio nodes in the emulated engine: determinism, shrinking and error reporting. Also runs
 // the example nodes in the documentation.
 
 import { readFileSync } from 'node:fs';
@@ -6,12 +6,6 @@ import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import type { ProgramEvent, ProgramStarter } from '../../src/testbed/engines/stdio-protocol.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
-import {
-  describeEntry,
-  diffRuns,
-  type NodeDifference,
-  type TraceEntry,
-} from '../../src/testbed/runner/diff/diff-runs.js';
 import { openNetwork, withProgramPool } from '../../src/testbed/runner/open-network.js';
 import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import {
@@ -103,19 +97,6 @@ describe('stdio nodes', () => {
     const { result } = await runOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));
     expect(result.outcome).toBe('FAIL');
     expect(result.violations.map(({ requirement }) => requirement)).toContain(GO_MUTANTS['ids-start-at-0']);
-  });
-
-  test('diffRuns reports a missing Status packet as the first difference if a node does not acknowledge rumors', async () => {
-    const network =
-      'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
-    const run = (node: string) => ({ scenario: parseNetworkFile(withPrograms(network, node), 'file'), seed: 1 });
-    const { signal } = new AbortController();
-    const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgment`)], { signal });
-    const [{ before, after }] = differences as [NodeDifference];
-    // The node receives a rumor and forwards it.
-    expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]);
-    expect(describeEntry(after[0][0] as TraceEntry)).toMatch(/^sends status \{ want/);
-    expect(after[1][0]?.at).toBeGreaterThan(after[0][0]?.at ?? 0);
   });
 
   test('repeating a run reveals that a stdio node uses unseeded randomness', async () => {

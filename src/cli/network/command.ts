@@ -7,10 +7,9 @@ import { MAX_CONNECTION_LIMIT } from '../../api/server/bind.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
-import { collectValues, commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
+import { commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
 import { type Command, type Io, UsageError } from '../io.js';
 import { networkClientParsers } from './client/parsers.js';
-import type { DiffFlags, RunPair } from './diff.js';
 import {
   addProgramOptions,
   attachOption,
@@ -46,7 +45,6 @@ const networkSubcommands = commanderCommand((io) => {
     .commandsGroup('Network file commands:')
     .addCommand(createRunParser(io))
     .addCommand(createCheckParser(io))
-    .addCommand(diffParser(io))
     .addCommand(createSweepParser(io))
     .addCommand(shrinkParser(io))
     .addCommand(renderParser(io));
@@ -228,84 +226,6 @@ function parseMetrics(text: string): MetricsAddress {
   }
 }
 
-const DIFF_EXAMPLES = `
-Examples:
-  peerster network diff fire.yaml --seed 1,2
-  peerster network diff fire.yaml --strategy tree,mongering
-  peerster network diff fire.yaml --set loss=0,5%
-  peerster network diff fire.yaml minimal.yaml --json fire.json
-  peerster network diff net.yaml --node 'python3 node.py' --seed 1,2
-  peerster network diff net.yaml --node ./good --node ./mine
-
-Both runs are simulated side by side in virtual time. For each node, the command
-compares the datagrams sent and received, their timing, and user actions.
-
-External nodes must use the stdio interface (see docs/reference/stdio-protocol.md). See
-docs/guides/debug-runs.md for details.
-
-Exit status, as in diff(1): 0 if the runs are identical, 1 if they differ, 2 on error.`;
-
-/** Creates the parser for `peerster network diff`. */
-function diffParser(io: Io): Parser {
-  return new Parser('diff')
-    .summary('show where two runs diverge')
-    .description(
-      'Simulates two runs, A and B, and shows where they diverge: the first datagram or event that differs, the events that led up to it on that node, and the effect on other nodes. If an option has two values, such as 1,2, the first applies to A and the second to B.',
-    )
-    .argument('<file>', 'network file, or - for standard input')
-    .argument('[other]', 'network file for run B (default: the same file as run A)')
-    .option('--seed <numbers>', 'random seed, or one seed per run (default: from the network file, or 1)', parseSeeds)
-    .option(
-      '--strategy <strategies>',
-      'dissemination strategy, or one strategy per run (default: from the network file)',
-      parsePair,
-    )
-    .option(
-      '--set <name=value>',
-      'override a setting, link property or network file key, for example loss=5% for both runs or loss=0,5% for one value per run (repeatable)',
-      collectValues,
-    )
-    .option(
-      '--node <command>',
-      'command that starts an external node; specify twice to use different commands for A and B',
-      collectPerRun,
-    )
-    .option('--directory <dir>', 'directory of the external program; specify twice for A and B', collectPerRun)
-    .option(
-      '--build <command>',
-      'shell command that builds the external program; specify twice for A and B',
-      collectPerRun,
-    )
-    .option(
-      '--engine <name>',
-      'engine that runs the nodes; only emulated runs can be compared (default: from the network file)',
-    )
-    .option('--json <file>', 'write the full comparison to this file as JSON; - for standard output')
-    .addHelpText('after', DIFF_EXAMPLES)
-    .action(async (file: string, other: string | undefined, flags: DiffFlags) =>
-      (await import('./diff.js')).diffNetworkFiles(file, other, flags, io),
-    );
-}
-
-const parseSeed = integerParser(0, Number.MAX_SAFE_INTEGER);
-
-function parseSeeds(text: string): RunPair<number> {
-  const [a, b] = parsePair(text);
-  return [parseSeed(a), parseSeed(b)];
-}
-
-/** Parses either one value that applies to both runs, or two comma-separated values for runs A and B. */
-function parsePair(text: string): RunPair<string> {
-  const [a = '', b = a, ...more] = text.split(',').map((value) => value.trim());
-  if (a !== '' && b !== '' && more.length === 0) return [a, b];
-  throw new InvalidArgumentError('must be one value for both runs, or two comma-separated values for runs A and B');
-}
-
-function collectPerRun(text: string, before: readonly string[] = []): readonly string[] {
-  if (before.length < 2) return [...before, text];
-  throw new InvalidArgumentError('this option can be specified at most twice, once per run');
-}
-
 const SHRINK_EXAMPLES = `
 Examples:
   peerster network shrink fire.yaml --seed 7
@@ -465,7 +385,6 @@ export function createRunParser(io: Io): Parser {
     )
     .option('--custom-metrics <file>', 'write periodic per-node samples of the custom strategy metrics to a CSV file')
     .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
-    .option('--shiviz <file>', 'write a vector clock log that ShiViz can display as a causality diagram')
     .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)');
   return addProgramOptions(parser)
     .addOption(

@@ -359,8 +359,6 @@ export interface RunFlags extends ScenarioFlags {
   readonly runs: number;
   readonly repeat?: number;
   readonly pcap?: string;
-  /** Path of the vector clock log to write for ShiViz. */
-  readonly shiviz?: string;
   readonly json?: string;
   readonly junit?: string;
   readonly deliveries?: string;

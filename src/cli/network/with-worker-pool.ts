@@ -14,8 +14,6 @@ interface Job {
   readonly engine: EngineKind;
   /** Number of tasks that could execute in parallel. Defaults to 1. */
   readonly tasks?: number;
-  /** Whether the tasks must execute in this process. */
-  readonly isLocal?: boolean;
 }
 
 /**
@@ -28,14 +26,14 @@ export function canUseWorkers(engine: EngineKind, scenarios: readonly Scenario[]
 
 /** Calls `use` with a pool for the job, and shows the progress of the pool's tasks on standard error. */
 export async function withWorkerPool<T>(
-  { scenarios, engine, tasks = 1, isLocal = false }: Job,
+  { scenarios, engine, tasks = 1 }: Job,
   io: Io,
   use: (pool: WorkerPool) => Promise<T>,
 ): Promise<T> {
   const line = new ProgressLine(io, engine === 'emulated' ? LOG_INTERVAL_MS.emulated : LOG_INTERVAL_MS.realTime);
   const pool = new WorkerPool({
     scenarios,
-    placement: !isLocal && canUseWorkers(engine, scenarios) ? 'auto' : 'local',
+    placement: canUseWorkers(engine, scenarios) ? 'auto' : 'local',
     jobs: Math.min(tasks, availableParallelism()),
     signal: io.stopSignal(),
     onProgress: (describe) => line.isDue() && line.show(describe()),

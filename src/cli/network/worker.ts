@@ -8,7 +8,6 @@ const TASKS = {
   run: async () => (await import('./run/run-task.js')).RUN_TASK,
   sweep: async () => (await import('../../testbed/runner/sweep/run-jobs.js')).SWEEP_TASK,
   shrink: async () => (await import('./shrink.js')).SHRINK_TASK,
-  diff: async () => (await import('./diff.js')).DIFF_TASK,
 } satisfies Record<string, () => Promise<Task<never, unknown>>>;
 
 export function createWorkerParser(): Parser {

@@ -321,7 +321,7 @@ function isFirstOfRequirement({ requirement }: Violation, at: number, all: reado
 }
 
 /** Formats a violation. The detailed form also includes the requirement's text and the last entries of the evidence. */
-export function formatViolation(violation: Violation, isDetailed: boolean): string[] {
+function formatViolation(violation: Violation, isDetailed: boolean): string[] {
   const { requirement, statement, node, at, description, count } = violation;
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;
   if (!isDetailed) return [head];

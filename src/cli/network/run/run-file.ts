@@ -11,7 +11,6 @@ import { formatCount, formatNumber } from '../../../core/format.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
-import type { ShiVizLog } from '../../../testbed/recording/capture/shiviz-log.js';
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { customMetricsCsv } from '../../../testbed/report/exports.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
@@ -38,7 +37,7 @@ import {
   readIsolationPayload,
   rerunIsolated,
 } from '../../external-programs.js';
-import { ErrorWithHint, ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
+import { ErrorWithHint, ExitError, type Io, UsageError, writeOutput } from '../../io.js';
 import { findPlaygroundUrl } from '../../web-files.js';
 import {
   formatCommand,
@@ -101,15 +100,12 @@ async function runVariants(
   io: Io,
 ): Promise<readonly [StrategyRuns, ...StrategyRuns[]]> {
   const { scenario: base } = variants[0];
-  const { engine, shiviz } = flags;
+  const { engine } = flags;
   const scenarios = variants.map(({ scenario }) => scenario);
-  const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, base.nodes.length);
-  // All runs append to the same ShiViz log, so they must execute in order.
-  const isLocal = clockLog !== undefined || !canUseWorkers(engine, scenarios);
   const deliveries: string[] = [];
   try {
     const programs = applyAndPrintRecipes(base.programs, io);
-    return await withWorkerPool({ scenarios, engine, tasks: flags.runs, isLocal }, io, async (pool) => {
+    return await withWorkerPool({ scenarios, engine, tasks: flags.runs }, io, async (pool) => {
       const strategies: StrategyRuns[] = [];
       for (const { title, scenario: given } of variants) {
         const scenario = { ...given, programs };
@@ -126,9 +122,9 @@ async function runVariants(
           outputs.push(output);
           deliveries.push(output.deliveriesCsv);
         };
-        if (isLocal)
+        if (!canUseWorkers(engine, scenarios))
           await pool.execute(
-            { name: RUN_TASK.name, execute: (_, context) => executeRuns(request, context, onRunEnd, clockLog) },
+            { name: RUN_TASK.name, execute: (_, context) => executeRuns(request, context, onRunEnd) },
             undefined,
           );
         else await runInParallel(pool, request, onRunEnd);
@@ -146,7 +142,6 @@ async function runVariants(
       throw new Error(`${base.name}: interrupted before all runs finished`, { cause: error });
     throw error instanceof PeersterError && error.code === 'UNSUPPORTED' ? new UsageError(error.message) : error;
   } finally {
-    clockLog?.close();
     if (flags.deliveries !== undefined) writeOutput(flags.deliveries, deliveries.join(''), io);
   }
 }
@@ -399,21 +394,4 @@ function describeGraph({ topology, nodes, mobility }: Scenario): string {
       ? '1 connected component'
       : `${components} disconnected components (the largest has ${formatCount(largestComponent, 'node')})`;
   return `  ${formatCount(topology.length, 'link')}, ${parts}\n`;
-}
-
-/**
- * Maximum number of nodes in a ShiViz log. ShiViz draws one column per node, and each vector clock has one entry per
- * node.
- */
-const MAX_SHIVIZ_NODES = 1_000;
-
-/** Throws UsageError if the ShiViz log cannot be written or the network is too large for it. */
-async function openClockLog(path: string, nodes: number): Promise<ShiVizLog> {
-  if (path === '-') throw new UsageError('--shiviz cannot write to standard output; specify a file path');
-  if (nodes > MAX_SHIVIZ_NODES)
-    throw new UsageError(
-      `--shiviz supports at most ${formatNumber(MAX_SHIVIZ_NODES)} nodes because ShiViz draws one column per node; use fewer nodes or --pcap`,
-    );
-  const { ShiVizLog: Log } = await import('../../../testbed/recording/capture/shiviz-log.js');
-  return withUsageErrors(() => new Log(path));
 }

@@ -3,7 +3,6 @@
 import { join } from 'node:path';
 import { formatCount } from '../../../core/format.js';
 import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
-import type { ShiVizLog } from '../../../testbed/recording/capture/shiviz-log.js';
 import type { CustomMetricSample } from '../../../testbed/recording/custom-metrics.js';
 import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
 import { deliveryCsvRows } from '../../../testbed/report/exports.js';
@@ -48,7 +47,6 @@ export async function executeRuns(
   request: RunRequest,
   { signal, onProgress }: TaskContext,
   onRunEnd: (output: RunOutput) => void,
-  clockLog?: ShiVizLog,
 ): Promise<void> {
   const { title, scenario, flags, first, count, isFirstVariant } = request;
   const { compare, sameSeed } = flags;
@@ -58,10 +56,6 @@ export async function executeRuns(
       () => `${subject}${flags.runs === 1 ? '' : `, run ${first + offset + 1} of ${flags.runs}`}: ${describe()}`,
     );
   const capturesOf = await loadCaptures(request);
-  const titleOf = (number: number): string => {
-    const run = sameSeed ? `seed ${flags.seed}, run ${number + 1}` : `seed ${flags.seed + number}`;
-    return compare === undefined ? run : `${title}, ${run}`;
-  };
   let next = first;
   await runScenarioRepeatedly(scenario, {
     ...flags,
@@ -70,10 +64,7 @@ export async function executeRuns(
     shouldMeasureGraph: flags.json !== undefined || flags.html !== undefined,
     shouldRecordHistory: flags.html !== undefined && first === 0,
     signal,
-    observersOf: (offset) => [
-      ...capturesOf(first + offset),
-      ...(clockLog === undefined ? [] : [clockLog.observerOf(titleOf(first + offset))]),
-    ],
+    observersOf: (offset) => capturesOf(first + offset),
     onSetUpProgress: (offset, progress) =>
       show(
         offset,

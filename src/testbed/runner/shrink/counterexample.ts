@@ -10,6 +10,7 @@ import type { Node } from '../../../core/node.js';
 import { formatOrigin } from '../../../core/protocol/epoch.js';
 import type { Rumor, Status } from '../../../core/protocol/packet.js';
 import { decode } from '../../../wire/codec.js';
+import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
 import type { DetectedViolation } from '../../checker/traffic/checker-state.js';
 import { EmulatedEngine } from '../../engines/emulated/emulated-engine.js';
@@ -28,7 +29,6 @@ import { addedNodes, type Scenario } from '../../scenario/scenario.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { splitFailureMessage } from '../../supervisor/process-handle.js';
-import { canonicalizeDatagram } from '../diff/diff-runs.js';
 import type { ScenarioRunner } from '../scenario-runner.js';
 import { nodeNames, shrinkList } from './search.js';
 import { BASELINE_SETTINGS, runTrial, type TrialOptions } from './trial.js';
@@ -530,4 +530,24 @@ function describePacket(bytes: Uint8Array): string {
   if (packet.kind === 'rumor') return `rumor ${formatOrigin(packet.origin)} ${packet.id} “${packet.text}”`;
   if (packet.want.length === 0) return 'status: no rumors';
   return `status: next ID ${packet.want.map(({ identifier, nextId }) => `${formatOrigin(identifier)} ${nextId}`).join(', ')}`;
+}
+
+/** Protobuf fields with this number or higher are Peerster extensions. */
+const FIRST_EXTENSION_FIELD = 16;
+
+/**
+ * Returns a canonical string for the fields of a datagram that are not extensions. Nested fields are sorted because
+ * programs may encode fields and version vector entries in any order. The relay address of a simple message is omitted
+ * because it differs between the programs being compared.
+ */
+function canonicalizeDatagram(bytes: Uint8Array): string {
+  return explain(bytes, 'course').fields.map(describeField).join();
+}
+
+function describeField({ number, value }: ExplainedField): string {
+  if (!('message' in value)) return `${number} ${JSON.stringify(value)}`;
+  const standard = value.fields.filter(
+    (field) => field.number < FIRST_EXTENSION_FIELD && field.name !== 'relay_peer_addr',
+  );
+  return `${number} {${standard.map(describeField).sort().join()}}`;
 }

@@ -1,4 +1,4 @@
-// Decides where the simulations of `network run`, `sweep`, `shrink` and `diff` execute, and with how much memory.
+// Decides where the simulations of `network run`, `sweep` and `shrink` execute, and with how much memory.
 //
 // Small jobs execute in this process, one task at a time, because starting a worker would take longer than the job. The
 // pool switches to worker processes for good if the job is large, or if it turns out to need much time or memory.
