@@ -1,4 +1,4 @@
-// Bundles a TypeScript study and runs it with a large heap.
+// Bundles a TypeScript study or figure script and runs it with a large heap.
 //
 //   node studies/measure.mjs studies/theory/main.ts
 import { spawnSync } from 'node:child_process';

@@ -151,7 +151,7 @@ const FIGURES = {
   demo: {
     summary: 'Records the animation of `make run` as docs/media/run.svg.',
     duration: '1 minute',
-    script: 'dist/peerster.cjs network up --seed 1 --record docs/media/run.svg',
+    script: 'studies/measure.mjs scripts/media/demo.ts',
   },
   screenshots: {
     summary: 'Records screenshots of the web UI and the HTML report as docs/media/page-*.png.',

@@ -53,15 +53,6 @@ describe('peerster network up', () => {
     ]);
   });
 
-  test('network up reports an unwritable --record file before the demo starts', async () => {
-    const line = "peerster network: ENOENT: no such file or directory, open '/nowhere/demo.svg'\n";
-    expect(await peerster('network', 'up', '--port', '0', '--ui-port', '0', '--record', '/nowhere/demo.svg')).toEqual([
-      1,
-      '',
-      line,
-    ]);
-  });
-
   test('--help lists the options, examples, topologies and exit statuses', async () => {
     expect(await peerster('network', '--help')).toEqual([0, expect.stringMatching(/Server commands:\n {2}up/), '']);
     const flags = expect.stringMatching(/--topology.*Examples:.*Topologies:.*regular\[:N\].*Exit status/s);

@@ -1,15 +1,11 @@
 // Tests `peerster network up`, which starts a demo network and keeps it running.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import '../cli/preload-commands.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestDirectory } from '../support/test-directory.js';
 import { inThoroughMode } from '../support/thorough.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
-const { path: directory } = makeTestDirectory();
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
 
@@ -19,17 +15,8 @@ const FREE_PORTS = ['--port', '0', '--ui-port', '0'];
 const waitForOutput = (run: TestProcess, text: string) => run.until(({ stdout }) => stdout.includes(text));
 
 describe.concurrent('peerster network up', () => {
-  test('network up --once --record prints the whole demo, writes an SVG recording and exits with status 0', async () => {
-    const { status, lines, errorLines } = await runCommand(
-      'network',
-      'up',
-      ...FREE_PORTS,
-      '--once',
-      '--seed',
-      '3',
-      '--record',
-      join(directory, 'demo.svg'),
-    );
+  test('network up --once prints the whole demo and exits with status 0', async () => {
+    const { status, lines, errorLines } = await runCommand('network', 'up', ...FREE_PORTS, '--once', '--seed', '3');
     expect([status, errorLines]).toEqual([0, []]);
     const text = lines.join('\n');
     const published = text.match(/n\d+:\d+ "/g) ?? [];
@@ -38,7 +25,6 @@ describe.concurrent('peerster network up', () => {
     expect(text).toMatch(
       /connected in a ring topology.*partitioned: n1 to n5 and n6 to n10.*5 of 10 nodes \(every node on its side.*healed.*every message reached every node/s,
     );
-    expect(readFileSync(join(directory, 'demo.svg'), 'utf8')).toContain('every message reached every node.');
   });
 
   test('network up --once lists the missing messages and exits with status 1 if the network does not converge', async () => {

@@ -77,12 +77,11 @@ Examples:
   peerster network up --nodes 5 --topology line --ui-port 12000 --plain
   peerster network up --engine emulated --nodes 50 --topology regular:4
   peerster network up --nodes 12 --join n1 --encrypted
-  peerster network up --record demo.svg
 
 ${TOPOLOGIES_HELP}
 
-Exit status: 0 after the demo (--once, --record) or Ctrl-C; 1 if a message is
-not delivered in time or the network fails to start; 2 for a usage error.`;
+Exit status: 0 after the demo (--once) or Ctrl-C; 1 if a message is not
+delivered in time or the network fails to start; 2 for a usage error.`;
 
 function parseNodeCount(text: string): number {
   if (/^\d+$/.test(text) && Number(text) > MAX_UP_NODES) {
@@ -107,7 +106,6 @@ function upParser(io: Io): Parser {
       '--plain',
       'print plain text instead of the live display (automatic if NO_COLOR is set or output is not a terminal)',
     )
-    .option('--record <file>', 'record the demo to this file as an animated SVG, then exit')
     .option(
       '--timeout <seconds>',
       'time limit for a message to reach all nodes, in seconds or with a unit such as 2min',

@@ -4,7 +4,6 @@
 // phase, it waits until the messages have been delivered. Users can control the network through the API at any time, so
 // the demo must tolerate crashed or removed nodes and a partition that heals early.
 
-import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connectToServer, type ServerConnection } from '../../../clients/typescript/src/connect.js';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
@@ -16,14 +15,7 @@ import { LimitMonitor } from '../../node/limit-monitor.js';
 import { setBlocking } from '../../node/logging/line-writer.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import { DeliveryBoard, type RumorRow } from '../../testbed/report/terminal/board.js';
-import {
-  combineDisplays,
-  type Display,
-  liveDisplay,
-  plainDisplay,
-  terminalScreen,
-} from '../../testbed/report/terminal/display.js';
-import { framesToSvg, recordingScreen, type TimedFrame } from '../../testbed/report/terminal/recording.js';
+import { type Display, liveDisplay, plainDisplay, terminalScreen } from '../../testbed/report/terminal/display.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
 import { chooseDefaultSeed } from '../../testbed/runner/default-seed.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
@@ -53,7 +45,7 @@ const NO_DELAY = { min: 0, max: 0 };
 const DEMO_SPEED = { watched: 1, once: 20 };
 
 /**
- * Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once or --record is set.
+ * Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once is set.
  */
 export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
   const programs = applyAndPrintRecipes(resolveProgramAssignments(given), io);
@@ -177,7 +169,6 @@ export interface UpFlags extends ProgramFlags, ClusterFlags {
   readonly timeout: number;
   readonly once?: boolean;
   readonly plain?: boolean;
-  readonly record?: string;
 }
 
 /** The options of `peerster network up` after the engine has been chosen. */
@@ -203,22 +194,18 @@ interface Demo {
   readonly signal: AbortSignal;
 }
 
-/** Dimensions of a recording, which match a standard terminal. */
-const RECORDING_SIZE = { columns: 80, rows: 24 };
-
 /**
- * Runs the demo on a started network and records it if requested. Returns when the demo ends with --once or --record,
- * when the command is stopped, or when no nodes remain.
+ * Runs the demo on a started network. Returns when the demo ends with --once, when the command is stopped, or when no
+ * nodes remain.
  */
 async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 'pace' | 'signal'>): Promise<void> {
-  const { flags, network, server, description } = options;
+  const { flags, network, server } = options;
   const stop = options.io.stopSignal();
   const { names } = network.engine;
   const startedAt = performance.now();
   const clock = () => performance.now() - startedAt;
   const board = new DeliveryBoard(names);
-  const frames = openRecording(flags);
-  const display = openDisplay(options, board, clock, frames);
+  const display = openDisplay(options, board, clock);
   const connection = connectToServer(server.address);
   const noneLeft = new AbortController();
   const stopObserving = network.engine.observe({
@@ -249,59 +236,39 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
     await connection.close();
     display.close();
   }
-  if (frames !== undefined)
-    writeFileSync(flags.record as string, framesToSvg(frames, RECORDING_SIZE, description.sentence));
 }
 
-/**
- * Prepares a recording if --record is set, and returns its initially empty list of frames. The file is created up
- * front, so that an unwritable path is reported before the demo starts.
- */
-function openRecording({ record }: UpFlags): TimedFrame[] | undefined {
-  if (record === undefined) return undefined;
-  writeFileSync(record, '');
-  return [];
-}
-
-/**
- * Runs the demo script and prints example commands, then waits for the stop signal unless --once or --record is set.
- */
+/** Runs the demo script and prints example commands, then waits for the stop signal unless --once is set. */
 async function runDemoAndWait(demo: Demo): Promise<void> {
   const { flags, network, server, display, signal } = demo;
-  const endsAfterDemo = flags.once === true || flags.record !== undefined;
   const pageHint = ` Open the web UI to watch and inject faults: ${server.pageUrl}`;
   // The live display hides the notes that were printed to standard error, so show them again.
   const notes = isLive(flags, demo.io) ? demo.notes.map((note) => ` ${note}`) : [];
-  if (!endsAfterDemo) display.showCommands([pageHint, ...notes]);
+  if (!flags.once) display.showCommands([pageHint, ...notes]);
   try {
     await runDemoScript(demo);
   } catch (error) {
-    if (!(error instanceof NotConvergedError) || endsAfterDemo) throw error;
+    if (!(error instanceof NotConvergedError) || flags.once) throw error;
     display.explain(`${error.message}. The nodes will keep retrying.`);
   }
   if (flags.once) return;
-  // A recording is viewed on other machines, so it must not show a local path.
-  const program = flags.record === undefined ? programName(process.argv[1]) : 'peerster';
+  const program = programName(process.argv[1]);
   const { engine } = network;
   const nodes = engine.names.map((name, node) => ({ name, uiAddress: engine.uiAddress(node) }));
   display.showCommands([pageHint, ...formatCommandHints(nodes, server.address, program)]);
-  if (!endsAfterDemo) await whenAborted(signal);
+  await whenAborted(signal);
 }
 
 /** Reports whether the demo is drawn on the terminal instead of printed as lines. */
-function isLive({ record, once, plain }: UpFlags, io: Io): boolean {
-  return record === undefined && !once && !plain && process.stdout.isTTY && allowsColor(io) && io.env.TERM !== 'dumb';
+function isLive({ once, plain }: UpFlags, io: Io): boolean {
+  return !once && !plain && process.stdout.isTTY && allowsColor(io) && io.env.TERM !== 'dumb';
 }
 
-/**
- * Opens a live display on a terminal, and a plain text display otherwise. With --record, the live display goes to the
- * recording and the plain text goes to standard output.
- */
+/** Opens a live display on a terminal, and a plain text display otherwise. */
 function openDisplay(
   { flags, io, description: { title } }: Pick<Demo, 'flags' | 'io' | 'description'>,
   board: DeliveryBoard,
   clock: () => number,
-  frames: TimedFrame[] | undefined,
 ): Display {
   // A halted terminal must not halt the network. If the terminal closes, writes fail and SIGHUP ends the command.
   if (process.stdout.isTTY) {
@@ -310,10 +277,7 @@ function openDisplay(
   }
   if (isLive(flags, io)) return liveDisplay(board, clock, terminalScreen(process.stdout), title);
   io.out(`${title}\n`);
-  const plain = plainDisplay(board, clock, (text) => io.out(text));
-  return frames === undefined
-    ? plain
-    : combineDisplays(liveDisplay(board, clock, recordingScreen(RECORDING_SIZE, frames), title), plain);
+  return plainDisplay(board, clock, (text) => io.out(text));
 }
 
 /**

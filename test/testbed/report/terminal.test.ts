@@ -3,6 +3,7 @@
 import * as fc from 'fast-check';
 import stringWidth from 'string-width';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { framesToSvg, framesToTimedSpans, TerminalRecording } from '../../../scripts/media/terminal-recording.js';
 import {
   type BoardCaptions,
   DeliveryBoard,
@@ -22,7 +23,6 @@ import {
   repaint,
   terminalScreen,
 } from '../../../src/testbed/report/terminal/display.js';
-import { framesToSvg, framesToTimedSpans } from '../../../src/testbed/report/terminal/recording.js';
 
 const styles: Style[] = ['plain', 'dim', 'success', 'cut'];
 const spans = fc.record({ text: fc.constantFrom('a', 'bc', '●', ' ', '  d', 'e '), style: fc.constantFrom(...styles) });
@@ -105,6 +105,21 @@ test('the live display draws ten frames per second and closes the screen when it
 });
 
 describe('SVG recording', () => {
+  test('TerminalRecording reconstructs every frame from terminal output that is split at any position', () => {
+    fc.assert(
+      fc.property(frames, fc.nat(), (sequence, split) => {
+        const recording = new TerminalRecording();
+        for (const [at, frame] of sequence.entries()) {
+          const output = repaint(sequence[at - 1] ?? [], frame);
+          const position = split % (output.length + 1);
+          recording.write(output.slice(0, position), at);
+          recording.write(output.slice(position), at);
+          expect(recording.text.trimEnd()).toBe(frame.map(plainText).join('\n').trimEnd());
+        }
+      }),
+    );
+  });
+
   test('framesToTimedSpans returns text spans from which every terminal frame can be reconstructed', () => {
     fc.assert(
       fc.property(frames, (sequence) => {
@@ -133,14 +148,13 @@ describe('SVG recording', () => {
   });
 
   test('framesToSvg escapes text and shows the last frame if animation is disabled', () => {
-    const shots = [
-      { at: 0, frame: [plain('<first> & "quoted"')] },
-      { at: 1_000, frame: [plain('last')] },
-    ];
-    const svg = framesToSvg(shots, { columns: 80, rows: 24 }, 'a <film>');
+    const recording = new TerminalRecording();
+    recording.write(repaint([], [[span('<first> & "quoted"', 'cut')]]), 0);
+    recording.write(repaint([], [plain('last')]), 1_000);
+    const svg = framesToSvg(recording.frames, { columns: 80, rows: 24 }, 'a <film>');
     expect(svg).toMatch(/^<svg xmlns=.* aria-label="a &lt;film&gt;">/);
     expect(svg).toContain(
-      'class="k0 h"><text x="14.0" y="28" textLength="151.2" class="plain">&lt;first&gt; &amp; &quot;quoted&quot;</text>',
+      'class="k0 h"><text x="14.0" y="28" textLength="151.2" class="s1-31">&lt;first&gt; &amp; &quot;quoted&quot;</text>',
     );
     expect(svg).toContain('class="k1"><text');
     expect(svg).toContain('@keyframes k1{0%{opacity:0}16.667%{opacity:1}}');

@@ -26,19 +26,7 @@ export interface Display {
   close(): void;
 }
 
-/** Returns a display that forwards every call to both displays. */
-export function combineDisplays(first: Display, second: Display): Display {
-  const each = [first, second];
-  return {
-    explain: (sentence) => each.forEach((display) => display.explain(sentence)),
-    onDelivery: (node, row) => each.forEach((display) => display.onDelivery(node, row)),
-    setPartition: (sides) => each.forEach((display) => display.setPartition(sides)),
-    showCommands: (lines) => each.forEach((display) => display.showCommands(lines)),
-    close: () => each.forEach((display) => display.close()),
-  };
-}
-
-/** A destination for frames, for example a terminal or a recording. */
+/** A destination for frames, such as a terminal. */
 export interface Screen {
   size(): ScreenSize;
   /** Displays a frame. `at` is the time since the display started, in milliseconds. */

@@ -1,19 +1,64 @@
-// Records the frames of the live board and converts them to an animated SVG image.
+// Records the terminal output of the live board and converts it to an animated SVG image.
 
-import { escapeMarkup } from '../format.js';
-import type { Frame, ScreenSize, Style } from './board.js';
-import type { Screen } from './display.js';
-import { displayWidth } from './width.js';
+import { escapeMarkup } from '../../src/testbed/report/format.js';
+import type { ScreenSize } from '../../src/testbed/report/terminal/board.js';
+import { displayWidth } from '../../src/testbed/report/terminal/width.js';
+
+/** A piece of text and its ANSI SGR parameters, for example `1;36`. Plain text has no parameters. */
+interface Span {
+  readonly text: string;
+  readonly style: string;
+}
+
+/** The rows of a screen. */
+type Frame = readonly (readonly Span[])[];
 
 /** A frame and the time at which it was displayed, in milliseconds since the recording started. */
-export interface TimedFrame {
+interface TimedFrame {
   readonly at: number;
   readonly frame: Frame;
 }
 
-/** Returns a screen that appends each displayed frame to `frames`. */
-export function recordingScreen(size: ScreenSize, frames: TimedFrame[]): Screen {
-  return { size: () => size, show: (frame, at) => void frames.push({ at, frame }), close: () => {} };
+const ESCAPE = '\u001b\\[';
+/** The board redraws a row by moving to its first column, writing the text and erasing the rest of the row. */
+const REDRAWN_ROW = new RegExp(`${ESCAPE}(\\d+);1H(.*?)${ESCAPE}K`, 'g');
+const SGR_SEQUENCE = new RegExp(`${ESCAPE}([\\d;]+)m`);
+
+/** Reconstructs frames from the output of `terminalScreen`. Other escape sequences are ignored. */
+export class TerminalRecording {
+  readonly frames: TimedFrame[] = [];
+  private readonly rows: (readonly Span[])[] = [];
+  /** Output after the last complete row. */
+  private pending = '';
+
+  /** The text that is currently on the screen. */
+  get text(): string {
+    return this.rows.map((row) => row.map(({ text }) => text).join('')).join('\n');
+  }
+
+  /** Adds the frame that results from `output`, which may end in the middle of a row. `at` is in milliseconds. */
+  write(output: string, at: number): void {
+    this.pending += output;
+    let end = 0;
+    for (const { 0: whole, 1: row, 2: line = '', index } of this.pending.matchAll(REDRAWN_ROW)) {
+      while (this.rows.length < Number(row)) this.rows.push([]);
+      this.rows[Number(row) - 1] = parseLine(line);
+      end = index + whole.length;
+    }
+    this.pending = this.pending.slice(end);
+    this.frames.push({ at, frame: [...this.rows] });
+  }
+}
+
+function parseLine(line: string): Span[] {
+  // After the split, SGR parameters alternate with the texts that they apply to. The parameter 0 resets the style.
+  const parts = ['0', ...line.split(SGR_SEQUENCE)];
+  const spans: Span[] = [];
+  for (let at = 0; at < parts.length; at += 2) {
+    const [style = '', text = ''] = parts.slice(at, at + 2);
+    spans.push({ text, style: style === '0' ? '' : style });
+  }
+  return spans;
 }
 
 /** A text span that is visible at a fixed position between the times `from` and `until`, in milliseconds. */
@@ -21,7 +66,7 @@ interface TimedText {
   readonly row: number;
   readonly column: number;
   readonly text: string;
-  readonly style: Style;
+  readonly style: string;
   readonly from: number;
   readonly until: number;
 }
@@ -77,20 +122,23 @@ const PREVIEW_MS = 2_000;
 
 /** The image has an opaque background, so that it is readable on both light and dark pages. */
 const BACKGROUND_COLOR = '#161b22';
-const STYLE_RULES: Readonly<Record<Style, string>> = {
-  plain: 'fill:#d1d7e0',
-  dim: 'fill:#848d97',
-  bold: 'fill:#f0f3f6;font-weight:bold',
-  title: 'fill:#71b7ff;font-weight:bold',
-  explain: 'fill:#f0b72f',
-  origin: 'fill:#cb9eff;font-weight:bold',
-  fresh: 'fill:#9bff9b;font-weight:bold',
-  success: 'fill:#3fb950',
-  muted: 'fill:#4d5561',
-  full: 'fill:#3fb950',
-  partial: 'fill:#f0b72f',
-  cut: 'fill:#ff6a69;font-weight:bold',
-};
+/** CSS declarations by SGR parameters. */
+const STYLE_RULES = new Map([
+  ['', 'fill:#d1d7e0'],
+  ['1', 'fill:#f0f3f6;font-weight:bold'],
+  ['2', 'fill:#848d97'],
+  ['32', 'fill:#3fb950'],
+  ['33', 'fill:#f0b72f'],
+  ['1;31', 'fill:#ff6a69;font-weight:bold'],
+  ['1;35', 'fill:#cb9eff;font-weight:bold'],
+  ['1;36', 'fill:#71b7ff;font-weight:bold'],
+  ['1;92', 'fill:#9bff9b;font-weight:bold'],
+]);
+
+function classOf(style: string): string {
+  if (!STYLE_RULES.has(style)) throw new Error(`no color for the SGR parameters "${style}"; add one to STYLE_RULES`);
+  return `s${style.replace(';', '-')}`;
+}
 
 /**
  * Renders frames as a looping SVG animation in real time. The animation opens on the last frame, so that a preview
@@ -114,8 +162,11 @@ ${groups.map(({ markup }) => markup).join('\n')}
 `;
 }
 
-function groupByInterval(all: readonly TimedText[]): TimedText[][] {
-  const groups = new Map<string, TimedText[]>();
+/** Spans that appear and disappear at the same times. */
+type TextGroup = [TimedText, ...TimedText[]];
+
+function groupByInterval(all: readonly TimedText[]): TextGroup[] {
+  const groups = new Map<string, TextGroup>();
   for (const piece of all) {
     const key = `${piece.from} ${piece.until}`;
     const group = groups.get(key);
@@ -126,16 +177,16 @@ function groupByInterval(all: readonly TimedText[]): TimedText[][] {
 }
 
 function styles(end: number): string {
-  const looks = Object.entries(STYLE_RULES).map(([style, look]) => `.${style}{${look}}`);
+  const looks = [...STYLE_RULES].map(([style, look]) => `.${classOf(style)}{${look}}`);
   return `text{font:${FONT_SIZE_PX}px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",monospace;white-space:pre}
 ${looks.join('')}.h{opacity:0}g{animation:${end}ms step-end -${end - PREVIEW_MS}ms infinite}
 @media (prefers-reduced-motion:reduce){g{animation:none!important}}
 `;
 }
 
-/** Returns the markup and CSS animation for a group of spans that appear and disappear at the same times. */
-function textGroup(members: readonly TimedText[], end: number, index: number): { style: string; markup: string } {
-  const { from, until } = members[0] as TimedText;
+/** Returns the markup and CSS animation for a group of spans. */
+function textGroup(members: TextGroup, end: number, index: number): { style: string; markup: string } {
+  const { from, until } = members[0];
   const texts = members.map(textElement).join('');
   if (from === 0 && until === end) return { style: '', markup: texts };
   const percent = (at: number) => `${((at / end) * 100).toFixed(3)}%`;
@@ -148,5 +199,5 @@ function textGroup(members: readonly TimedText[], end: number, index: number): {
 function textElement({ row, column, text, style }: TimedText): string {
   const length = displayWidth(text) * COLUMN_WIDTH_PX;
   const [x, y] = [MARGIN_PX + column * COLUMN_WIDTH_PX, MARGIN_PX + row * ROW_HEIGHT_PX + FONT_SIZE_PX];
-  return `<text x="${x.toFixed(1)}" y="${y}" textLength="${length.toFixed(1)}" class="${style}">${escapeMarkup(text)}</text>`;
+  return `<text x="${x.toFixed(1)}" y="${y}" textLength="${length.toFixed(1)}" class="${classOf(style)}">${escapeMarkup(text)}</text>`;
 }
