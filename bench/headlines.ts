@@ -73,9 +73,7 @@ sends several rumors per datagram unless its protocol extensions are off, so a d
     heading: 'Emulator',
     text: `The networks are random 8-regular graphs with link delays of 10 to 100 ms. The measurements include the setup and
 the report. The baseline, \`bench/workers/flat-model.ts\`, models the mongering of one rumor in typed arrays. It has no
-payloads, version vectors, timeouts or faults, so it is a floor for an emulator that runs the real protocol.
-
-![Fraction of a million emulated nodes that have received a rumor over time](../media/million.svg)`,
+payloads, version vectors, timeouts or faults, so it is a floor for an emulator that runs the real protocol.`,
     charts: [
       {
         name: 'emulator-cpu',

@@ -40,7 +40,6 @@ ${formatTable(guards, 'description')}
 | \`make bench-check\` | Runs the benchmarks and fails if a result misses its guard. Writes no files. |
 | \`make bench\` | Runs the benchmarks, saves all results in \`bench/results.json\` and regenerates this page. |
 | \`make bench ARGS=--saved\` | Regenerates this page from the saved results. |
-| \`make figures FIGURE=million-nodes\` | Times the million-node run and draws its chart. |
 
 \`ARGS="--only=gossip,send --reps=5"\` selects benchmarks and sets the number of rounds. The slow benchmarks of the link
 proxy (\`links\`) and the web UI (\`page\`, \`page-memory\`) run only if \`--only\` names them. Use an idle machine. A result

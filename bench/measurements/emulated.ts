@@ -6,7 +6,7 @@ import { callOnce } from '../harness/process.js';
 const NODES = 20_000;
 const ONE_RUMOR = { from: 'n1', once: 0 };
 
-/** Each workload overrides keys of bench/million.yaml. */
+/** Each workload overrides keys of bench/large-network.yaml. */
 const WORKLOADS = {
   mongering: {
     description: 'one rumor, mongering',

@@ -1,4 +1,4 @@
-// Runs variants of bench/million.yaml for the `emulated` benchmark. Requires the Node.js flag --expose-gc.
+// Runs variants of bench/large-network.yaml for the `emulated` benchmark. Requires the Node.js flag --expose-gc.
 
 import { readFileSync } from 'node:fs';
 import { parse, stringify } from 'yaml';
@@ -6,7 +6,7 @@ import { runScenarioRepeatedly } from '../../src/testbed/runner/run-all.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { handleRequests } from '../harness/handle-requests.js';
 
-const NETWORK_PATH = 'bench/million.yaml';
+const NETWORK_PATH = 'bench/large-network.yaml';
 
 handleRequests({
   /**

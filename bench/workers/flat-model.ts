@@ -1,7 +1,7 @@
 // The baseline for the emulator: rumor mongering and anti-entropy for a single rumor, modeled in typed arrays.
 //
-// The model has the topology, delays and warm-up of bench/million.yaml. It has no payloads, version vectors, timeouts
-// or faults, and it allocates no object per node or datagram. Its cost is therefore a floor for any simulator.
+// The model has the topology, delays and warm-up of bench/large-network.yaml. It has no payloads, version vectors,
+// timeouts or faults, and it allocates no object per node or datagram. Its cost is therefore a floor for any simulator.
 //
 // Node `n` owns the ports `n * DEGREE` to `n * DEGREE + DEGREE - 1`, one for each of its links. An event is a single
 // integer that combines its kind with the port at which it occurs.

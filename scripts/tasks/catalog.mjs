@@ -166,13 +166,6 @@ const FIGURES = {
     requires: 'Prometheus',
     script: 'scripts/media/dashboard.mjs',
   },
-  'million-nodes': {
-    summary: 'Times the spread of one rumor among a million emulated nodes and draws docs/media/million.svg.',
-    duration: 'minutes',
-    requires: '5 GiB of memory',
-    usage: '[NODES]',
-    script: 'scripts/media/million.mjs',
-  },
   theory: {
     summary: 'Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.',
     duration: 'minutes',

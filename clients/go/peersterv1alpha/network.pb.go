@@ -63,7 +63,7 @@ const (
 	// Default value. Indicates that the field is not set.
 	NetworkEngine_NETWORK_ENGINE_UNSPECIFIED NetworkEngine = 0
 	// Nodes run in the server's memory, in virtual time. Runs are deterministic, so the same seed reproduces the same
-	// run. Supports up to 10 million nodes if the server has enough memory.
+	// run. Supports 100,000 nodes if the server has enough memory.
 	NetworkEngine_NETWORK_ENGINE_EMULATED NetworkEngine = 1
 	// Nodes run in the server process and use real UDP sockets. Each node has its own UIPort. Supports up to 300 nodes.
 	NetworkEngine_NETWORK_ENGINE_LOCAL NetworkEngine = 2

@@ -37,7 +37,7 @@ const MAX_PAGE_SIZE = 10_000;
 /** Any number of node selectors, optionally followed by an options object. */
 type NodeArguments<Options = CallOptions> = NodeSelector[] | [...nodes: NodeSelector[], options: Options];
 
-/** A cache entry. The `Node` is created on first use, because a network may have a million nodes. */
+/** A cache entry. The `Node` is created on first use, because a network may have 100,000 nodes. */
 interface NodeEntry extends NodeIdentity {
   node?: Node;
 }

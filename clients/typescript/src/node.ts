@@ -108,7 +108,7 @@ export class Node implements AsyncDisposable {
     let client: NodeServiceClient | undefined;
     const connection = {
       address: server.address,
-      // Created on first use, because a network may have a million nodes.
+      // Created on first use, because a network may have 100,000 nodes.
       get node() {
         return (client ??= server.node(target));
       },

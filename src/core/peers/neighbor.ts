@@ -9,7 +9,7 @@ import type { Dialect } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Session } from './session.js';
 
-/** The yes-or-no properties of a `Neighbor`. They share one number, because a simulation has millions of neighbors. */
+/** The yes-or-no properties of a `Neighbor`. They share one number, to save memory in large simulations. */
 export const NeighborFlag = {
   /** The peer's version vector has never been compared with this node's. */
   new: 1,

@@ -1,6 +1,6 @@
 /**
  * A deterministic pseudorandom number generator (xoroshiro64**, Blackman and Vigna 2018). The state is only two words,
- * so each of a million emulated nodes can have its own generator. The output is not cryptographically secure.
+ * so every emulated node can have its own generator. The output is not cryptographically secure.
  */
 export class Random {
   private a: number;

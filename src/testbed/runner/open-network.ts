@@ -27,7 +27,6 @@ import type { Links } from '../scenario/topology/links.js';
 import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js';
 import { findStrategy } from '../strategies/find-strategy.js';
 import type { StrategyModules } from '../strategies/load-strategy.js';
-import { canSkipGreetings, MIN_NODES_WITHOUT_GREETINGS } from './greetings.js';
 import { openEngine } from './open-engine.js';
 import { type FirstFailure, ScenarioRunner } from './scenario-runner.js';
 
@@ -96,10 +95,6 @@ export async function openNetwork(
     { isTree: strategies.has('tree'), areCourseStrategies },
     links,
   );
-  const skipsGreetings =
-    kind === 'emulated' &&
-    scenario.nodes.length >= MIN_NODES_WITHOUT_GREETINGS &&
-    canSkipGreetings(scenario, [...strategies.keys()]);
   let target: ConvergenceTarget | undefined;
   let members: MembershipMonitor | undefined;
   const monitorMembers = (engine: Engine) => scenario.membership && new MembershipMonitor(engine, faults, scenario);
@@ -113,7 +108,7 @@ export async function openNetwork(
     cluster: scenario.cluster,
     membership: scenario.membership,
     encrypted: scenario.encrypted,
-    settings: settings({ ...scenario.settings, ...(skipsGreetings && { startupStatusPeers: 0 }) }),
+    settings: settings(scenario.settings),
     nodes: scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)),
     programs: scenario.programs,
     links,

@@ -40,7 +40,7 @@ const COUNTERS = [
 
 /**
  * Metrics for all networks of a server, aggregated by engine. There are no per-network or per-node series, because
- * tests create thousands of networks and a network can have a million nodes. Use GetReport for a single network.
+ * tests create thousands of networks and a network can have 100,000 nodes. Use GetReport for a single network.
  */
 class NetworkMetrics {
   /** The open networks, with their counter values at the last reading. */

@@ -69,7 +69,7 @@ export enum NetworkEngine {
   NETWORK_ENGINE_UNSPECIFIED = 0,
   /**
    * NETWORK_ENGINE_EMULATED - Nodes run in the server's memory, in virtual time. Runs are deterministic, so the same seed reproduces the same
-   * run. Supports up to 10 million nodes if the server has enough memory.
+   * run. Supports 100,000 nodes if the server has enough memory.
    */
   NETWORK_ENGINE_EMULATED = 1,
   /** NETWORK_ENGINE_LOCAL - Nodes run in the server process and use real UDP sockets. Each node has its own UIPort. Supports up to 300 nodes. */

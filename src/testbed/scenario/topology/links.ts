@@ -1,6 +1,6 @@
 // Representations of undirected graphs whose nodes are numbered from 0.
 //
-// `Links` is a compact, read-only interface that scales to millions of nodes. `Topology` is a plain edge list for small
+// `Links` is a compact, read-only interface for graphs of any size. `Topology` is a plain edge list for small
 // graphs.
 
 import { type Incremental, runToCompletion } from './incremental.js';

@@ -1,5 +1,5 @@
 // Random graph generators. Each generator is deterministic for a given seed, produces a connected graph, and scales to
-// a million nodes.
+// large networks.
 import type { Random } from '../../../core/protocol/random.js';
 import { PairTable } from '../links/pair-table.js';
 import { ln } from '../links/quantiles.js';

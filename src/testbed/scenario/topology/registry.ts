@@ -221,8 +221,8 @@ function range(length: number): number[] {
 }
 
 /**
- * Maximum number of links in a generated graph, which corresponds to about 1 GB of memory. For comparison, a million
- * nodes of degree 16 have 8 million links.
+ * Maximum number of links in a generated graph, which corresponds to about 1 GB of memory. For comparison, 100,000
+ * nodes of degree 16 have 800,000 links.
  */
 const MAX_LINKS = 50_000_000;
 
@@ -279,7 +279,7 @@ export function makeTopology(notation: string, nodes: number, random: Random): T
   return isLinks(graph) ? toTopology(graph) : graph;
 }
 
-/** Generates the same graph as `makeTopology` in the compact representation, which scales to millions of nodes. */
+/** Generates the same graph as `makeTopology` in the compact representation, which suits large networks. */
 export function makeLinks(notation: string, nodes: number, random: Random): Links {
   return runToCompletion(makeLinksIncrementally(notation, nodes, random));
 }

@@ -63,7 +63,7 @@ class _NetworkEngineEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._
     """Default value. Indicates that the field is not set."""
     NETWORK_ENGINE_EMULATED: _NetworkEngine.ValueType  # 1
     """Nodes run in the server's memory, in virtual time. Runs are deterministic, so the same seed reproduces the same
-    run. Supports up to 10 million nodes if the server has enough memory.
+    run. Supports 100,000 nodes if the server has enough memory.
     """
     NETWORK_ENGINE_LOCAL: _NetworkEngine.ValueType  # 2
     """Nodes run in the server process and use real UDP sockets. Each node has its own UIPort. Supports up to 300 nodes."""
@@ -82,7 +82,7 @@ NETWORK_ENGINE_UNSPECIFIED: NetworkEngine.ValueType  # 0
 """Default value. Indicates that the field is not set."""
 NETWORK_ENGINE_EMULATED: NetworkEngine.ValueType  # 1
 """Nodes run in the server's memory, in virtual time. Runs are deterministic, so the same seed reproduces the same
-run. Supports up to 10 million nodes if the server has enough memory.
+run. Supports 100,000 nodes if the server has enough memory.
 """
 NETWORK_ENGINE_LOCAL: NetworkEngine.ValueType  # 2
 """Nodes run in the server process and use real UDP sockets. Each node has its own UIPort. Supports up to 300 nodes."""

@@ -4727,7 +4727,7 @@ export enum NetworkEngine {
 
   /**
    * Nodes run in the server's memory, in virtual time. Runs are deterministic, so the same seed reproduces the same
-   * run. Supports up to 10 million nodes if the server has enough memory.
+   * run. Supports 100,000 nodes if the server has enough memory.
    *
    * @generated from enum value: NETWORK_ENGINE_EMULATED = 1;
    */

@@ -1,6 +1,6 @@
-# Spreads one rumor among a million emulated nodes.
-# Used by `make figures FIGURE=million-nodes` and, with fewer nodes, by the `emulated` benchmark.
-nodes: 1000000
+# Spreads one rumor among 100,000 emulated nodes: peerster network run bench/large-network.yaml
+# The `emulated` benchmark uses this file with fewer nodes.
+nodes: 100000
 topology: regular:8
 links: { delay: 10-100 ms }
 strategy: mongering
