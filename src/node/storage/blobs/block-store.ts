@@ -8,6 +8,9 @@
 // and the file is truncated last, so a crash at any point loses no block that is in use.
 //
 // Invariant: the slots below `savedSlots` are in the file, and the page of every other used slot is in memory.
+//
+// A compaction or `close` can start at any `await`. Only code inside `withStableSlots` may keep a slot number across an
+// `await`. Other code must look up the block again.
 
 import { lowerBound } from '../../../core/collections.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
@@ -39,8 +42,8 @@ const CLOSED_ERROR = new Error('the node is closing');
 
 interface Page {
   readonly bytes: Buffer;
-  /** Pending read of this page. Undefined if the page is already loaded or is dirty. */
-  loading?: Promise<void> | undefined;
+  /** Pending read of this page, which resolves to false if it fails. Undefined if the page is loaded or is dirty. */
+  loading?: Promise<boolean> | undefined;
 }
 
 /**
@@ -109,6 +112,7 @@ export class BlockStore {
     clearTimeout(this.saveTimer);
     this.saveTimer = undefined;
     await this.saveSlots(this.slots);
+    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
     try {
       this.volume.journal?.save();
     } catch (error) {
@@ -154,7 +158,12 @@ export class BlockStore {
    */
   async collectGarbage(mark: () => Promise<void>): Promise<void> {
     const marks = (this.marks = new Uint8Array(this.slots));
-    await mark().finally(() => (this.marks = undefined));
+    try {
+      await mark();
+    } finally {
+      // No `await` may separate this line from the sweep, because a block that is looked up in between would be lost.
+      this.marks = undefined;
+    }
     if (this.isClosed) throwUnwritable(CLOSED_ERROR);
     const used: number[] = [];
     for (let slot = 0; slot < this.slots; slot++) if (marks[slot] !== 0) used.push(slot);
@@ -217,18 +226,20 @@ export class BlockStore {
    * undefined if the block is missing or unreadable.
    */
   read(hash: string, onRead: (bytes: Uint8Array | undefined) => void): Uint8Array | undefined {
+    // Start over after each wait, because the block may have moved, or another reader may have evicted its page.
+    const retry = (): void => {
+      const cached = this.read(hash, onRead);
+      if (cached !== undefined) onRead(cached);
+    };
     if (this.compaction !== undefined) {
-      void this.compaction.then(() => {
-        const cached = this.read(hash, onRead);
-        if (cached !== undefined) onRead(cached);
-      });
+      void this.compaction.then(retry);
       return undefined;
     }
     const block = this.volume.blocks.get(hash);
     const bytes = block && this.peek(block);
     if (bytes !== undefined) return bytes;
     if (block === undefined || this.isClosed) setImmediate(onRead, undefined);
-    else void this.load(pageOf(block.slot)).then(() => onRead(this.peek(block)));
+    else void this.load(pageOf(block.slot)).then((isLoaded) => (isLoaded ? retry() : onRead(undefined)));
     return undefined;
   }
 
@@ -356,9 +367,9 @@ export class BlockStore {
     queueMicrotask(() => this.callbacks.onFailure(error));
   }
 
-  /** Writes all slots below `end` to the file. Rejects with DISK_FAILED. */
+  /** Writes the used slots below `end` to the file. `end` may exceed the number of used slots. Rejects with DISK_FAILED. */
   private async saveSlots(end: number): Promise<void> {
-    while (this.savedSlots < end && !this.isClosed)
+    while (this.savedSlots < Math.min(end, this.slots) && !this.isClosed)
       await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));
     if (this.isClosed) throwUnwritable(CLOSED_ERROR);
   }
@@ -403,23 +414,29 @@ export class BlockStore {
       this.pages.delete(number);
       this.pages.set(number, page);
       this.evictPages();
-      if (number + 1 < pageOf(this.slots) && this.compaction === undefined) void this.load(number + 1);
+      if (number + 1 < pageOf(this.slots)) void this.load(number + 1);
     }
     const from = (slot % SLOTS_PER_PAGE) * CHUNK_BYTES;
     return page.bytes.subarray(from, from + bytes);
   }
 
-  /** Loads a page into memory. The promise also resolves if the read fails, in which case the page is not cached. */
-  private async load(number: number): Promise<void> {
+  /** Loads a page into memory. Resolves to false if the read fails, in which case the page is not cached. */
+  private load(number: number): Promise<boolean> {
     const cached = this.pages.get(number);
-    if (cached !== undefined) return cached.loading;
+    if (cached !== undefined) return cached.loading ?? Promise.resolve(true);
     const page = this.addPage(number);
-    page.loading = this.file.read(page.bytes, number * PAGE_BYTES).catch((error: Error) => {
-      this.pages.delete(number);
-      this.fail(error);
-    });
-    await page.loading;
-    page.loading = undefined;
+    page.loading = this.file.read(page.bytes, number * PAGE_BYTES).then(
+      () => {
+        page.loading = undefined;
+        return true;
+      },
+      (error: Error) => {
+        this.pages.delete(number);
+        this.fail(error);
+        return false;
+      },
+    );
+    return page.loading;
   }
 
   private addPage(number: number): Page {

@@ -112,9 +112,7 @@ export class FileStore implements FileHost, FileControl {
 
   async delete(metahash: string, name: string | undefined): Promise<void> {
     this.command((files) => files.delete(metahash, name));
-    // Free the blocks even if the list cannot be saved, because the disk may be full.
-    const saved = this.list.save();
-    await Promise.all([saved, this.collectGarbage()]);
+    await Promise.all([this.list.save(), this.collectGarbage()]);
   }
 
   async share(path: string): Promise<LocalFile> {
@@ -127,6 +125,12 @@ export class FileStore implements FileHost, FileControl {
   }
 
   content(metahash: string): AsyncIterable<Uint8Array> {
+    this.checkComplete(metahash);
+    return this.readFile(metahash);
+  }
+
+  /** Throws UNKNOWN_FILE or INVALID_STATE unless the node has all chunks of the file. */
+  private checkComplete(metahash: string): void {
     const file = this.command((files) => files.find(metahash));
     if (file === undefined)
       throw new PeersterError('UNKNOWN_FILE', 'no file with this metahash; download the file first');
@@ -135,7 +139,6 @@ export class FileStore implements FileHost, FileControl {
         'INVALID_STATE',
         `${file.name} is incomplete: ${file.chunkCount - file.storedChunkCount} of ${file.chunkCount} chunks are missing`,
       );
-    return this.readFile(metahash);
   }
 
   /** Discards unfinished downloads and closes the block store, which releases the lock on the data directory. */
@@ -153,9 +156,12 @@ export class FileStore implements FileHost, FileControl {
 
   /** Adds the file that `index` stores to the catalog, and protects its blocks from collection until then. */
   private async upload(index: (writer: BlockWriter) => Promise<SharedFile>): Promise<LocalFile> {
+    // A temporary block store that was opened now would never be closed.
+    if (this.isClosed) throw new PeersterError('CLOSED', 'the node is closed');
     const { store } = this;
     const hashes: string[] = [];
     this.uploads.add(hashes);
+    let file: LocalFile;
     try {
       const shared = await index({
         put(hash, bytes) {
@@ -165,19 +171,21 @@ export class FileStore implements FileHost, FileControl {
         waitForCapacity: () => store.waitForCapacity(),
         sync: () => store.sync(),
       });
-      const file = this.command((files) => files.share(shared));
-      await this.list.save();
-      return file;
+      file = this.command((files) => files.share(shared));
     } catch (error) {
       if (hashes.length > 0) this.collectInBackground();
       throw error;
     } finally {
       this.uploads.delete(hashes);
     }
+    await this.list.save();
+    return file;
   }
 
   /** Streams a file. If the file is deleted in the meantime, its blocks are freed when the stream ends. */
   private async *readFile(metahash: string): AsyncGenerator<Uint8Array> {
+    // Check again, because this code runs only when the caller asks for the first piece.
+    this.checkComplete(metahash);
     const reader = { metahash, wasKept: false };
     this.readers.add(reader);
     try {
@@ -197,8 +205,7 @@ export class FileStore implements FileHost, FileControl {
   private collectGarbage(): Promise<void> {
     if (this.isCollectionQueued) return this.collection;
     this.isCollectionQueued = true;
-    // Save the list first, so that a crash does not bring back a deleted file without its chunks.
-    const previous = Promise.allSettled([this.collection, this.list.save()]);
+    const previous = this.collection.catch(() => {});
     return (this.collection = previous.then(() => {
       this.isCollectionQueued = false;
       return this.openedStore?.collectGarbage(() => this.markUsedBlocks());
@@ -216,6 +223,9 @@ export class FileStore implements FileHost, FileControl {
       for (let step = walk.next(); step.done !== true; )
         step = walk.next(store.lengthOf(step.value) < 0 ? undefined : await store.readBlocks([step.value]));
     }
+    // Save the list after reading the roots and before the sweep, so that a crash does not bring back a deleted or
+    // replaced file without its chunks. Sweep even if the write fails, because the disk may be full.
+    await this.list.save().catch(() => {});
   }
 
   private get store(): BlockStore {

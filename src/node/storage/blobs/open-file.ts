@@ -11,6 +11,7 @@ import { dirname } from 'node:path';
  */
 export class OpenFile {
   private readonly pending = new Set<Promise<void>>();
+  private isClosed = false;
 
   constructor(private readonly fd: number) {}
 
@@ -29,7 +30,7 @@ export class OpenFile {
   write(bytes: Buffer, at: number): Promise<void> {
     return this.track(async () => {
       for (let from = 0; from < bytes.length; )
-        from += await call((done) => write(this.fd, bytes, from, bytes.length - from, at + from, done));
+        from += checkProgress(await call((done) => write(this.fd, bytes, from, bytes.length - from, at + from, done)));
     });
   }
 
@@ -43,16 +44,16 @@ export class OpenFile {
     return this.track(async () => void (await call((done) => fdatasync(this.fd, done))));
   }
 
-  /**
-   * Closes the file after all pending I/O has finished. Call this method only once, and do not use the file afterward.
-   */
+  /** Closes the file after all pending I/O has finished. Later operations reject. Call this method only once. */
   async close(): Promise<void> {
     // Wait in a loop, because a completed write may cause its caller to start another operation, such as a sync.
     while (this.pending.size > 0) await Promise.allSettled(this.pending);
+    this.isClosed = true;
     await call((done) => close(this.fd, () => done(null)));
   }
 
   private track(operation: () => Promise<void>): Promise<void> {
+    if (this.isClosed) return Promise.reject(new Error('the file is closed'));
     const work = operation();
     const untrack = (): void => void this.pending.delete(work);
     this.pending.add(work);
@@ -67,9 +68,16 @@ function call(start: (done: (error: Error | null, count?: number) => void) => vo
   );
 }
 
+/** Returns the number of bytes that a write has accepted. Throws if it is 0, because the caller would loop forever. */
+function checkProgress(count: number): number {
+  if (count === 0) throw new Error('the file system accepted no data');
+  return count;
+}
+
 /** Synchronously writes all of `bytes` at offset `at`. File system errors propagate to the caller. */
 export function writeFullySync(fd: number, bytes: Buffer, at: number): void {
-  for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done, bytes.length - done, at + done);
+  for (let done = 0; done < bytes.length; )
+    done += checkProgress(writeSync(fd, bytes, done, bytes.length - done, at + done));
 }
 
 /** Synchronously reads `length` bytes at offset `at`. Throws if the file is too short. */

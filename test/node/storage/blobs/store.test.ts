@@ -14,7 +14,7 @@ import { DownloadWriter } from '../../../../src/node/storage/blobs/file-store.js
 import { OpenFile } from '../../../../src/node/storage/blobs/open-file.js';
 import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
 import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
-import { openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
+import { openTemporaryVolume, SLOTS_PER_PAGE } from '../../../../src/node/storage/blobs/volume.js';
 import { makePartialFilePath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { captureAsyncError } from '../../../support/capture-error.js';
@@ -122,6 +122,37 @@ describe('BlockStore', () => {
     await faulty.waitForCapacity();
     expect(await ended).toMatchObject({ message: 'callback failed' });
     await faulty.close();
+  });
+
+  test('BlockStore keeps a block that is added again at any point of a collection', async () => {
+    for (let microtasks = 0; microtasks < 10; microtasks++) {
+      const hash = microtasks.toString(16).padStart(64, '0');
+      store.put(hash, Buffer.of(microtasks));
+      const collection = store.collectGarbage(async () => {});
+      for (let count = 0; count < microtasks; count++) await Promise.resolve();
+      store.put(hash, Buffer.of(microtasks));
+      await collection;
+      expect(await read(hash), `after ${microtasks} microtasks`).toEqual(Uint8Array.of(microtasks));
+    }
+  });
+
+  test('BlockStore serves a waiting reader even if an earlier reader has evicted the page', async () => {
+    const hashes = await putBlocks();
+    await store.save();
+    const firstOfPage = (page: number): string => hashes[page * SLOTS_PER_PAGE] as string;
+    store.read(firstOfPage(0), () => {
+      // Fill the cache with pending loads, which cannot be evicted, and then read a cached page.
+      for (let page = 2; page < 10; page++) void read(firstOfPage(page));
+      void read(hashes.at(-1) as string);
+    });
+    expect(await read(hashes[1] as string)).toEqual(Uint8Array.of(1));
+  });
+
+  test('OpenFile rejects operations after it is closed, because its descriptor may belong to another file', async () => {
+    const file = new OpenFile(openSync(join(directory, 'file'), 'w'));
+    const closed = file.close();
+    await expect(file.sync()).rejects.toThrow('the file is closed');
+    await closed;
   });
 
   test('OpenFile.close waits for a sync that starts after the last write', async () => {

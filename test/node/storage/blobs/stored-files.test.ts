@@ -3,7 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
+import { OpenFile } from '../../../../src/node/storage/blobs/open-file.js';
 import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
 import { close, startUdpNode } from '../../../api/embedded-node/test-nodes.js';
 import { callError, startTestServer } from '../../../api/test-server.js';
@@ -96,6 +98,39 @@ test('deleting a file does not disturb an upload or a reader of the same chunks'
   expect(Buffer.concat(pieces).equals(rest)).toBe(true);
   await expect.poll(() => chunksSize()).toBe(6.5 * MiB);
   expect(await hasContent(node, metahash, Buffer.concat([bytes, more]))).toBe(true);
+});
+
+test('a reader gets UNKNOWN_FILE if the file is deleted before the first piece is read', async () => {
+  const node = await start();
+  const metahash = await share(node, 'file', randomBytes(100));
+  const reader = node.files.content(metahash)[Symbol.asyncIterator]();
+  await node.files.delete(metahash, undefined);
+  await expect(reader.next()).rejects.toMatchObject({ code: 'UNKNOWN_FILE' });
+});
+
+test('a node removes deleted files from the list on disk before it frees their chunks', async () => {
+  const node = await start();
+  const hashes: string[] = [];
+  for (let index = 0; index < 8; index++) hashes.push(await share(node, `file ${index}`, randomBytes(100)));
+  const listed: string[] = [];
+  const truncate = vi.spyOn(OpenFile.prototype, 'truncate').mockImplementation(async () => {
+    listed.push(...readdirSync(join(directory, 'data/files')));
+  });
+  // Delete the other files just as the collection for the first file starts.
+  const deletions: Promise<void>[] = [];
+  const collect = vi.spyOn(BlockStore.prototype, 'collectGarbage').mockImplementation(function (
+    this: BlockStore,
+    mark,
+  ) {
+    collect.mockRestore();
+    deletions.push(...hashes.slice(1).map((metahash) => node.files.delete(metahash, undefined)));
+    return this.collectGarbage(mark);
+  });
+  onTestFinished(() => void vi.restoreAllMocks());
+  await node.files.delete(hashes[0] as string, undefined);
+  await Promise.all(deletions);
+  expect(truncate).toHaveBeenCalled();
+  expect(listed).toEqual([]);
 });
 
 test('replacing a file and aborting an upload free their chunks', async () => {
