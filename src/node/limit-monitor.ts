@@ -3,6 +3,7 @@
 
 import { PeersterError } from '../core/protocol/errors.js';
 import type { LimitName } from '../core/protocol/limits.js';
+import { LogThrottle } from './logging/log-throttle.js';
 import type { DiagnosticReporter } from './logging/logger.js';
 
 /**
@@ -78,9 +79,6 @@ const LOGGED_ONCE: ReadonlySet<LimitName> = new Set([
   'bufferedRumorBytes',
 ]);
 
-/** Minimum interval between log lines about the same limit. */
-const LOG_INTERVAL_MS = 60_000;
-
 type Fields = Readonly<Record<string, string | number>>;
 
 /**
@@ -89,8 +87,7 @@ type Fields = Readonly<Record<string, string | number>>;
  */
 export class LimitMonitor {
   private readonly counts = new Map<LimitName, number>();
-  /** Limits that were logged too recently to be logged again, with the log fields of their latest occurrence. */
-  private readonly muted = new Map<LimitName, Fields | undefined>();
+  private readonly throttle = new LogThrottle(Number.POSITIVE_INFINITY, () => performance.now());
 
   constructor(private readonly report: DiagnosticReporter) {}
 
@@ -105,25 +102,18 @@ export class LimitMonitor {
    * @param fields Additional fields for the log line.
    */
   record(name: LimitName, count = 1, fields?: Fields): void {
-    this.counts.set(name, this.countOf(name) + count);
-    if (this.muted.has(name)) this.muted.set(name, fields);
-    else this.log(name, fields);
+    const isRepeated = this.counts.has(name);
+    const total = this.countOf(name) + count;
+    this.counts.set(name, total);
+    if (isRepeated && LOGGED_ONCE.has(name)) return;
+    this.throttle.logOrDefer(name, () =>
+      this.report('warn', `limit reached: ${LIMIT_EFFECTS[name] ?? name}`, { limit: name, ...fields, total }),
+    );
   }
 
   /** Records the limit that caused an error from `limitError`. Ignores all other errors. */
   recordError(error: unknown): void {
     if (error instanceof PeersterError && error.limitName !== undefined)
       this.record(error.limitName, 1, { max: Number(error.metadata['limit']) });
-  }
-
-  private log(name: LimitName, fields: Fields | undefined): void {
-    const total = this.countOf(name);
-    this.muted.set(name, fields);
-    this.report('warn', `limit reached: ${LIMIT_EFFECTS[name] ?? name}`, { limit: name, ...fields, total });
-    if (LOGGED_ONCE.has(name)) return;
-    setTimeout(() => {
-      if (this.countOf(name) > total) this.log(name, this.muted.get(name));
-      else this.muted.delete(name);
-    }, LOG_INTERVAL_MS).unref();
   }
 }

@@ -2,6 +2,7 @@
 // limits on rumors, origins and peers. docs/guides/epfl-course-2021.md lists the limits and what they do not cover.
 
 import { LIMITS } from '../../core/protocol/limits.js';
+import { LogThrottle } from '../../node/logging/log-throttle.js';
 import type { DiagnosticReporter } from '../../node/logging/logger.js';
 
 export const COURSE_LIMITS = {
@@ -57,27 +58,21 @@ export const COURSE_LIMITS = {
   queuedNotificationBytes: 4_194_304,
 } as const;
 
-/** Minimum interval between two warnings about the same limit, in milliseconds. */
-const WARNING_INTERVAL_MS = 60_000;
-
 /** The name of a limit, or the reason for which the core dropped a packet. */
 type LimitName = keyof typeof COURSE_LIMITS | 'malformed' | 'origins-full' | 'out-of-window';
 
 /** Counts how often each limit is reached, and logs a rate-limited warning for each limit. */
 export class LimitReporter {
-  private readonly limits = new Map<LimitName, { count: number; warnedAt: number }>();
+  private readonly counts = new Map<LimitName, number>();
+  private readonly throttle = new LogThrottle(Number.POSITIVE_INFINITY, () => performance.now());
 
   constructor(private readonly report: DiagnosticReporter) {}
 
   /** Records that a limit was reached. `effect` describes what the node did and must not quote unchecked input. */
   reached(name: LimitName, effect: string): void {
-    const limit = this.limits.get(name) ?? { count: 0, warnedAt: Number.NEGATIVE_INFINITY };
-    this.limits.set(name, limit);
-    limit.count++;
-    const now = performance.now();
-    if (now - limit.warnedAt < WARNING_INTERVAL_MS) return;
-    limit.warnedAt = now;
-    this.report('warn', `${effect} (${name}, ${limit.count} so far)`);
+    const count = (this.counts.get(name) ?? 0) + 1;
+    this.counts.set(name, count);
+    if (this.throttle.allows(name)) this.report('warn', `${effect} (${name}, ${count} so far)`);
   }
 }
 

@@ -3,6 +3,7 @@
 
 import type { Member, MemberChangeReason } from '../../core/protocol/member.js';
 import { escapeName } from '../../core/protocol/names.js';
+import { LogThrottle } from './log-throttle.js';
 import type { DiagnosticReporter } from './logger.js';
 
 const INTERVAL_MS = 10_000;
@@ -22,20 +23,23 @@ const MESSAGES: Readonly<Record<MemberChangeReason, string>> = {
 
 /** Logs member changes at the info level, at a limited rate. */
 export class MemberLogger {
-  private lineCount = 0;
-  /** Number of changes in the current interval that were not logged, by reason. */
+  private readonly throttle = new LogThrottle(MAX_LINES_PER_INTERVAL, () => performance.now(), INTERVAL_MS);
+  /** Number of changes so far. Each change has its own throttle key, because one member can change repeatedly. */
+  private changeCount = 0;
+  /** Number of changes since the last summary that were not logged, by reason. */
   private readonly omitted = new Map<MemberChangeReason, number>();
   private timer: NodeJS.Timeout | undefined;
 
   constructor(private readonly report: DiagnosticReporter) {}
 
   log({ name, address }: Pick<Member, 'name' | 'address'>, reason: MemberChangeReason): void {
+    if (this.throttle.allows(String(++this.changeCount)))
+      return this.report('info', MESSAGES[reason], { member: escapeName(name), address: escapeName(address) });
+    this.omitted.set(reason, (this.omitted.get(reason) ?? 0) + 1);
     this.timer ??= setTimeout(() => this.flush(), INTERVAL_MS).unref();
-    if (++this.lineCount > MAX_LINES_PER_INTERVAL) this.omitted.set(reason, (this.omitted.get(reason) ?? 0) + 1);
-    else this.report('info', MESSAGES[reason], { member: escapeName(name), address: escapeName(address) });
   }
 
-  /** Ends the current interval and logs its summary. */
+  /** Logs a summary of the omitted changes, if there are any. */
   flush(): void {
     clearTimeout(this.timer);
     if (this.omitted.size > 0)
@@ -45,7 +49,6 @@ export class MemberLogger {
         Object.fromEntries(this.omitted),
       );
     this.omitted.clear();
-    this.lineCount = 0;
     this.timer = undefined;
   }
 }

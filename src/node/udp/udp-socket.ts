@@ -5,6 +5,7 @@ import { createSocket, type Socket } from 'node:dgram';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
+import { LogThrottle } from '../logging/log-throttle.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { readProcFile } from '../proc-file.js';
 import { type Address, canonicalHost, isLoopback, isUnspecified } from './addresses/address.js';
@@ -28,7 +29,7 @@ export class UdpSocket {
   private closed = false;
   private pendingSends = 0;
   private pendingBytes = 0;
-  private reportedAt = Number.NEGATIVE_INFINITY;
+  private readonly throttle = new LogThrottle(1, () => performance.now(), REPORT_INTERVAL_MS);
   /** Completion callback that all sends share, which avoids allocating a closure per datagram. */
   private readonly onSent = (error: Error | null, bytes = 0): void => {
     this.pendingBytes = --this.pendingSends === 0 ? 0 : this.pendingBytes - bytes;
@@ -130,9 +131,7 @@ export class UdpSocket {
   private onError(error: SendError): void {
     if (this.closed) return;
     this.sendErrorCount++;
-    const now = performance.now();
-    if (now - this.reportedAt < REPORT_INTERVAL_MS) return;
-    this.reportedAt = now;
+    if (!this.throttle.allows('')) return;
     const host = error.address === undefined ? undefined : canonicalHost(error.address);
     const to = host === undefined ? '' : ` to ${formatAddress({ host, port: error.port ?? 0 })}`;
     const reason = (host !== undefined && this.explainUnreachable(host)) || (error.code ?? error.message);
