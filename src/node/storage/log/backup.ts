@@ -32,14 +32,23 @@ export function writeBackup(dataDirectory: string, backup: string): void {
   try {
     const sums: string[] = [];
     for (const name of listBackupFiles(dataDirectory)) {
-      if (!existsSync(join(dataDirectory, name))) break; // A running node may have just deleted its oldest segments.
-      const bytes = readFileSync(join(dataDirectory, name));
+      const bytes = readIfPresent(join(dataDirectory, name));
+      if (bytes === undefined) break; // A running node may have just deleted its oldest segments.
       writeNew(join(backup, name), bytes);
       sums.push(`${toHex(sha256(bytes))}  ${name}\n`);
     }
     writeNew(join(backup, CHECKSUM_FILE), sums.reverse().join(''));
   } catch (error) {
     rmSync(backup, { recursive: true });
+    throw error;
+  }
+}
+
+function readIfPresent(path: string): Uint8Array | undefined {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
 }
