@@ -1,75 +1,34 @@
-// Tests that a network-wide watch delivers each message once across server interruptions.
+// Tests the guarantee behind examples/board: a watch on a cluster node with a data directory can always be resumed.
 
 package peerster_test
 
 import (
-	"context"
-	"net"
-	"slices"
 	"testing"
 
 	"github.com/peerster/peerster/clients/go"
-	"github.com/peerster/peerster/clients/go/internal/program"
-	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-func TestNetworkWatchDeliversOnceAcrossServerRestart(t *testing.T) {
+func TestWatchDeliversOnceAcrossNodeAndReaderRestarts(t *testing.T) {
 	t.Parallel()
-	ctx, directory, address := testContext(t), t.TempDir(), freeAddress(t)
-	server := serve(ctx, t, address, directory)
-	request := peerster.Topology("ring", 4)
-	request.Engine, request.Storage = pb.NetworkEngine_NETWORK_ENGINE_LOCAL, true
-	board := must(peerster.OpenNetwork(ctx, address, "board", request))(t)
-	defer board.Close()
-	inbox := must(board.Watch(ctx, peerster.FromBeginning()))(t)
-	must(board.Node("n1").Send(ctx, "a"))(t)
-	got := read(t, inbox, 4)
-	server.Kill()
-	defer serve(ctx, t, address, directory).Stop()
-	again := must(peerster.OpenNetwork(ctx, address, "board", request))(t)
-	defer again.Close()
-	if board.Existed() || !again.Existed() {
-		t.Fatal("want the first OpenNetwork to create the network and the second to find it")
-	}
-	must(again.Node("n2").Send(ctx, "b"))(t)
-	got = append(got, read(t, inbox, 4)...)
-	slices.Sort(got)
-	if want := []string{"a at n1", "a at n2", "a at n3", "a at n4", "b at n1", "b at n2", "b at n3", "b at n4"}; !slices.Equal(got, want) {
-		t.Fatalf("got %q", got)
-	}
-}
-
-// read returns the next count messages, each formatted as "TEXT at NODE".
-func read(t *testing.T, watch *peerster.Watch, count int) []string {
-	t.Helper()
-	var texts []string
-	for message, err := range watch.All() {
-		if err != nil {
-			t.Fatal(err)
-		}
-		if texts = append(texts, message.Text+" at "+message.Node); len(texts) == count {
-			break
+	ctx := testContext(t)
+	n1 := must(peerster.StartNode(ctx, "n1", "-cluster=board", "-data="+t.TempDir()))(t)
+	defer n1.Close()
+	n2 := must(peerster.StartNode(ctx, "n2", "-cluster=board", "-data="+t.TempDir(), "-join="+n1.GossipAddress()))(t)
+	defer n2.Close()
+	inbox := must(n2.Watch(ctx, peerster.FromBeginning()))(t)
+	defer inbox.Close()
+	must(n1.Send(ctx, "a"))(t)
+	first := must(inbox.Next())(t)
+	check(t, n2.Kill(ctx))
+	must(n1.Send(ctx, "b"))(t)
+	check(t, n1.Restart(ctx)) // Only the data directory of n1 has "b" now.
+	check(t, n2.Restart(ctx))
+	must(n1.Send(ctx, "c"))(t)
+	rest := must(n2.Watch(ctx, peerster.WithResumeToken(first.ResumeToken)))(t)
+	defer rest.Close()
+	for name, watch := range map[string]*peerster.Watch{"original": inbox, "resumed": rest} {
+		if got := first.Text + must(watch.Next())(t).Text + must(watch.Next())(t).Text; got != "abc" {
+			t.Errorf("the %s watch delivered %q, want \"abc\"", name, got)
 		}
 	}
-	return texts
-}
-
-func serve(ctx context.Context, t *testing.T, address, directory string) *program.Process {
-	t.Helper()
-	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	server, _, err := program.StartInTempDir(ctx, "network", "serve", "--ready", "--port", port, "--data", directory)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return server
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	free := must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	defer free.Close()
-	return free.Addr().String()
 }

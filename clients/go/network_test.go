@@ -113,3 +113,10 @@ func TestSelfOrganizingClusterJoinsThroughFirstNode(t *testing.T) {
 		t.Errorf("n4 lists %d members, want 4", len(members))
 	}
 }
+
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	free := must(net.Listen("tcp", "127.0.0.1:0"))(t)
+	defer free.Close()
+	return free.Addr().String()
+}

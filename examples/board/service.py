@@ -1,44 +1,50 @@
-"""Records every delivery in a network exactly once, even if this program, the server or the nodes are killed.
+"""Records every delivery in a cluster exactly once, even if this program or the nodes are killed.
 
-    peerster network serve --data networks
-    python examples/board/service.py 127.0.0.1:10100 board.db
+    peerster node -name=n1 -UIPort=10001 -gossipAddr=127.0.0.1:5001 -data=n1 -cluster=board
+    peerster node -name=n2 -UIPort=10002 -gossipAddr=127.0.0.1:5002 -data=n2 -cluster=board -join=127.0.0.1:5001
+    python examples/board/service.py board.db 127.0.0.1:10001 127.0.0.1:10002
 
 Each delivery and its resume token are written in one transaction, so a restarted program continues after the last
-delivery that it recorded.
+delivery that it recorded. The nodes need data directories, which keep the resume tokens valid across restarts.
 """
 
 from __future__ import annotations
 
+import asyncio
 import sqlite3
 import sys
-import time
 
 import peerster
+from peerster.aio import Node
 
 
-def open_board(address: str) -> peerster.Network:
-    """Opens or creates the network. Retries while the server is unavailable."""
-    while True:
-        try:
-            return peerster.Network.open(address, "board", topology="ring", nodes=20, engine="local", storage=True)
-        except peerster.PeersterError as error:
-            if not error.is_transient:
-                raise
-            time.sleep(0.2)
+async def record(database: sqlite3.Connection, address: str) -> None:
+    """Records the deliveries of the node whose API listens on ``address``."""
+    saved = database.execute("SELECT resume_token FROM progress WHERE node = ?", (address,)).fetchone()
+    async with Node(address) as node:
+        # An established watch reconnects automatically, but the first subscription fails while the node is down.
+        while True:
+            try:
+                watch = await node.watch(resume_token=saved[0] if saved else None, from_beginning=True)
+                break
+            except peerster.PeersterError as error:
+                if not error.is_transient:
+                    raise
+                await asyncio.sleep(0.2)
+        async for message in watch:
+            with database:
+                database.execute("INSERT INTO deliveries VALUES (?, ?)", (message.text, address))
+                database.execute("INSERT OR REPLACE INTO progress VALUES (?, ?)", (address, message.resume_token))
 
 
-def main(address: str, path: str) -> None:
+async def main(path: str, *addresses: str) -> None:
     with sqlite3.connect(path) as database:
         database.execute("PRAGMA journal_mode = WAL")  # Allows concurrent readers.
         database.execute("PRAGMA synchronous = NORMAL")  # Commits lost in a power failure are replayed.
         database.execute("CREATE TABLE IF NOT EXISTS deliveries (text, node)")
-        database.execute("CREATE TABLE IF NOT EXISTS progress (id INTEGER PRIMARY KEY, resume_token)")
-        saved = database.execute("SELECT resume_token FROM progress").fetchone()
-    for message in open_board(address).watch(resume_token=saved[0] if saved else None, from_beginning=True):
-        with database:
-            database.execute("INSERT INTO deliveries VALUES (?, ?)", (message.text, message.node))
-            database.execute("INSERT OR REPLACE INTO progress VALUES (1, ?)", (message.resume_token,))
+        database.execute("CREATE TABLE IF NOT EXISTS progress (node PRIMARY KEY, resume_token)")
+    await asyncio.gather(*(record(database, address) for address in addresses))
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    asyncio.run(main(*sys.argv[1:]))

@@ -1,11 +1,11 @@
 """Checks that service.py records every delivery exactly once.
 
-The program publishes messages while it repeatedly kills the service, the server and the nodes, and partitions the
-network.
+The program starts a cluster of ``peerster node`` processes with data directories. It publishes messages while it
+repeatedly kills the service, and kills, suspends and restarts the nodes.
 
     python examples/board/trial.py 600  # Runs for 600 seconds.
 
-It exits with status 1 if a delivery is missing or duplicated, or if temporary files are left behind.
+It exits with status 1 if a delivery is missing or duplicated, or if the service fails.
 """
 
 from __future__ import annotations
@@ -13,145 +13,117 @@ from __future__ import annotations
 import os
 import random
 import signal
-import socket
 import sqlite3
 import subprocess
 import sys
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable
+from contextlib import ExitStack, closing
 from pathlib import Path
-from typing import TypeVar
 
-import peerster
-from service import open_board
+from peerster import Node
 
-HERE = Path(__file__).parent
-PROGRAM = ["node", os.environ["PEERSTER_PROGRAM"]] if "PEERSTER_PROGRAM" in os.environ else ["peerster"]
-NODES = [f"n{number}" for number in range(1, 21)]
-
-Result = TypeVar("Result")
+NODE_COUNT = 5
+SEED = 7
+CATCH_UP_SECONDS = 60
+"""Maximum time that the nodes and the service may take to catch up after the last fault."""
 
 
 class Trial:
-    def __init__(self, directory: Path, seed: int) -> None:
-        self.random = random.Random(seed)
+    def __init__(self, directory: Path, cleanup: ExitStack) -> None:
+        self.random = random.Random(SEED)
         self.database = directory / "board.db"
-        self.temporary = directory / "tmp"
-        self.temporary.mkdir()
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
-        self.address = f"127.0.0.1:{port}"
-        serve = [
-            *PROGRAM,
-            "network",
-            "serve",
-            "--output",
-            "none",
-            "--port",
-            str(port),
-            "--data",
-            str(directory / "networks"),
-        ]
-        count = [sys.executable, str(HERE / "service.py"), self.address, str(self.database)]
-        self.commands = {"server": serve, "service": count}
-        self.processes = {name: self.start(name) for name in self.commands}
-        self.board = open_board(self.address)
-        self.texts = 0
-        self.done: Counter[str] = Counter()
+        self.nodes: list[Node] = []
+        for name in (f"n{number}" for number in range(1, NODE_COUNT + 1)):
+            node = Node.start(name, cluster="board", join=self.nodes, data=directory / name)
+            self.nodes.append(cleanup.enter_context(node))
+        self.states = dict.fromkeys(self.nodes, "up")
+        self.service = self.start_service()
+        cleanup.callback(self.kill_service)
+        self.texts: list[str] = []
+        self.faults: Counter[str] = Counter()
 
-    def start(self, name: str) -> subprocess.Popen[bytes]:
-        return subprocess.Popen(self.commands[name], env={**os.environ, "TMPDIR": str(self.temporary)})
+    def start_service(self) -> subprocess.Popen[bytes]:
+        script = Path(__file__).with_name("service.py")
+        return subprocess.Popen([sys.executable, script, self.database, *(node.address for node in self.nodes)])
 
-    def kill(self, name: str) -> None:
-        self.processes[name].send_signal(signal.SIGKILL)
-        self.processes[name].wait()
-        self.processes[name] = self.start(name)
+    def kill_service(self) -> None:
+        self.service.kill()
+        if self.service.wait() != -signal.SIGKILL:
+            sys.exit(f"\nthe service exited with status {self.service.returncode}")
 
-    def stop(self, name: str) -> None:
-        self.processes[name].terminate()
-        self.processes[name].wait()
-
-    def retry(self, command: Callable[[], Result]) -> Result:
-        """Retries an idempotent command until it succeeds."""
-        for _ in range(300):
-            try:
-                return command()
-            except peerster.PeersterError as error:
-                if not error.is_transient and error.reason not in ("TIMED_OUT", "INVALID_STATE"):
-                    raise
-                time.sleep(0.1)
-        raise TimeoutError("the server did not recover")
+    def running_nodes(self) -> list[Node]:
+        return [node for node, state in self.states.items() if state == "up"]
 
     def publish(self) -> None:
-        """Publishes a message on a running node. The request ID makes retries safe."""
-        self.texts += 1
-        text = f"text {self.texts}"
-        node = self.random.choice(self.retry(self.board.running_nodes))
-        self.retry(lambda: node.send(text, request_id=text))
+        self.texts.append(f"text {len(self.texts) + 1}")
+        self.random.choice(self.running_nodes()).send(self.texts[-1])
 
     def inject_fault(self) -> None:
-        name = self.random.choice(
-            ["server", "service", "crash", "crash", "restart", "restart", "restart", "partition", "heal"]
-        )
-        self.done[name] += 1
-        some = self.random.sample(NODES, 3)
-        commands: dict[str, Callable[[], object]] = {
-            "crash": lambda: self.board.kill(some),
-            "restart": lambda: self.board.restart("*"),
-            "partition": lambda: self.board.partition(self.random.sample(NODES, 8)),
-            "heal": lambda: self.board.heal(),
-        }
-        if name in self.processes:
-            self.kill(name)
+        # Keep one node running, so that publishing can continue.
+        node_faults = ["crash", "crash", "suspend"] if len(self.running_nodes()) > 1 else []
+        fault = self.random.choice(["service", "recover", *node_faults])
+        self.faults[fault] += 1
+        node = self.random.choice(self.running_nodes())
+        if fault == "service":
+            self.kill_service()
+            self.service = self.start_service()
+        elif fault == "crash":
+            node.kill()
+            self.states[node] = "down"
+        elif fault == "suspend":
+            send_signal(node, signal.SIGSTOP)
+            self.states[node] = "suspended"
         else:
-            self.retry(commands[name])
+            self.recover_nodes()
 
-    def close(self) -> None:
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
+    def recover_nodes(self) -> None:
+        for node, state in self.states.items():
+            if state == "down":
+                node.restart()
+            elif state == "suspended":
+                send_signal(node, signal.SIGCONT)
+            self.states[node] = "up"
 
     def run(self, seconds: float) -> int:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             for _ in range(self.random.randrange(1, 8)):
                 self.publish()
+            time.sleep(self.random.random())  # Varies how far the messages have spread when the fault occurs.
             self.inject_fault()
-            print(f"\r{self.texts} messages; {self.describe()}", end="", flush=True)
-        self.retry(lambda: self.board.heal())
-        self.retry(lambda: self.board.restart("*"))
+            faults = ", ".join(f"{count} × {name}" for name, count in sorted(self.faults.items()))
+            print(f"\r{len(self.texts)} messages; {faults}", end="", flush=True)
+        self.recover_nodes()
         return self.verify()
 
-    def describe(self) -> str:
-        return ", ".join(f"{count} × {name}" for name, count in sorted(self.done.items()))
+    def read_deliveries(self) -> Counter[tuple[str, str]]:
+        with closing(sqlite3.connect(self.database)) as database:
+            # The service may not have created its tables yet.
+            if database.execute("SELECT 1 FROM sqlite_master WHERE name = 'deliveries'").fetchone() is None:
+                return Counter()
+            return Counter(database.execute("SELECT text, node FROM deliveries").fetchall())
 
     def verify(self) -> int:
-        expected = Counter((f"text {number}", node) for number in range(1, self.texts + 1) for node in NODES)
-        actual: Counter[tuple[str, str]] = Counter()
-        for _ in range(600):
-            actual = Counter(sqlite3.connect(self.database).execute("SELECT text, node FROM deliveries").fetchall())
-            if actual == expected:
-                break
+        expected = Counter((text, node.address) for text in self.texts for node in self.nodes)
+        deadline = time.monotonic() + CATCH_UP_SECONDS
+        while expected - (actual := self.read_deliveries()) and time.monotonic() < deadline:
             time.sleep(0.1)
         missing, repeated = expected - actual, actual - expected
-        self.stop("service")
-        self.retry(self.board.delete)
-        self.stop("server")
-        left = [path.name for path in self.temporary.iterdir()]
         print(
             f"\n{actual.total()} of {expected.total()} deliveries, {missing.total()} missing, "
-            f"{repeated.total()} duplicated; leftover files: {left or 'none'}"
+            f"{repeated.total()} duplicated (seed {SEED})"
         )
-        return 0 if actual == expected and not left else 1
+        return 0 if actual == expected else 1
+
+
+def send_signal(node: Node, number: signal.Signals) -> None:
+    assert node.process is not None
+    os.kill(node.process.pid, number)
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as directory:
-        trial = Trial(Path(directory), seed=7)
-        try:
-            status = trial.run(float(sys.argv[1]) if len(sys.argv) > 1 else 600.0)
-        finally:
-            trial.close()
+    with tempfile.TemporaryDirectory() as directory, ExitStack() as cleanup:
+        status = Trial(Path(directory), cleanup).run(float(sys.argv[1]) if len(sys.argv) > 1 else 600.0)
     sys.exit(status)

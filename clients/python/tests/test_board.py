@@ -1,65 +1,26 @@
-"""Tests that a watch on a persistent network resumes after both the server and the client are killed."""
+"""Tests the guarantee behind examples/board: a watch on a cluster node with a data directory can always be resumed."""
 
 from __future__ import annotations
 
 import itertools
-import socket
-from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
-from peerster import Network
-from peerster._program import Process, find_program
+from peerster import Node
 
 
-class Server:
-    """Runs ``peerster network serve --data DIR`` on a fixed port."""
-
-    def __init__(self, directory: Path) -> None:
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
-        self._command = [*find_program(), "network", "serve", "--ready", "--port", str(port), "--data", str(directory)]
-        self.address = f"127.0.0.1:{port}"
-        self.start()
-
-    def start(self) -> None:
-        self.process = Process(self._command)
-        self.process.wait_until_ready()
-
-    def restart(self) -> None:
-        """Kills the server and starts it again."""
-        self.process.kill()
-        self.start()
-
-
-@pytest.fixture
-def server(tmp_path: Path) -> Iterator[Server]:
-    server = Server(tmp_path / "networks")
-    yield server
-    server.process.stop()
-
-
-def test_watch_yields_every_delivery_once_across_server_and_reader_restarts(server: Server) -> None:
-    def open_board() -> Network:
-        return Network.open(server.address, "board", topology="ring", nodes=4, engine="local", storage=True)
-
-    with open_board() as board, board.watch(from_beginning=True) as inbox:
-        assert not board.existed
-        board["n1"].send("a")
-        got = list(itertools.islice(inbox, 4))
-        board.kill("n3")
-        server.restart()
-        with open_board() as again:
-            assert again.existed
-            again["n2"].send("b")
-            again.restart("n3")
-            again.restart("n3")  # Restart is idempotent, so it can be retried.
-            again["n3"].send("c")
-            got += itertools.islice(inbox, 8)
-            with again.watch(resume_token=got[5].resume_token) as rest:  # A restarted reader resumes from its token.
-                others = list(itertools.islice(rest, 6))
-            again.delete()
-    wanted = sorted((text, f"n{node}") for text in "abc" for node in range(1, 5))
-    assert sorted((message.text, message.node) for message in got) == wanted
-    assert sorted((message.text, message.node) for message in [*got[:6], *others]) == wanted
+def test_watch_yields_every_delivery_once_across_node_and_reader_restarts(tmp_path: Path) -> None:
+    with (
+        Node.start("n1", cluster="board", data=tmp_path / "n1") as n1,
+        Node.start("n2", cluster="board", join=n1, data=tmp_path / "n2") as n2,
+        n2.watch(from_beginning=True, timeout=30) as inbox,
+    ):
+        n1.send("a")
+        first = next(inbox)
+        n2.kill()
+        n1.send("b")
+        n1.restart()  # Only the data directory of n1 has "b" now.
+        n2.restart()
+        n1.send("c")
+        assert [message.text for message in (first, *itertools.islice(inbox, 2))] == ["a", "b", "c"]
+        with n2.watch(resume_token=first.resume_token, timeout=30) as rest:  # A restarted reader uses its token.
+            assert [message.text for message in itertools.islice(rest, 2)] == ["b", "c"]

@@ -1,10 +1,7 @@
-// Tests a network-wide watch on a persistent network across a restart of its server.
+// Tests the guarantee behind examples/board: a watch on a cluster node with a data directory can always be resumed.
 import { expect, test } from 'vitest';
-import { Network } from '../../../clients/typescript/src/network.js';
-import { Program } from '../../../clients/typescript/src/testing/index.js';
-import { freePorts } from '../../../scripts/lib/free-ports.mjs';
+import { startNode } from '../../../clients/typescript/src/testing/index.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
-import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 async function read(messages: AsyncIterator<NodeMessage>, count: number): Promise<NodeMessage[]> {
@@ -13,32 +10,19 @@ async function read(messages: AsyncIterator<NodeMessage>, count: number): Promis
   return all;
 }
 
-test('a network-wide watch yields each delivery once even if the server is killed', async () => {
-  const directory = newDirectory();
-  const [port] = await freePorts(1);
-  const serve = async (): Promise<Program> => {
-    const server = new Program(['network', 'serve', '--ready', '--port', String(port), '--data', directory]);
-    await server.ready();
-    return server;
-  };
-  const request = { topology: 'ring', nodes: 4, engine: NetworkEngine.NETWORK_ENGINE_LOCAL, storage: true };
-  const open = (): Promise<Network> => Network.open(`127.0.0.1:${port}`, 'board', request);
-  await using first = await serve();
-  await using board = await open();
-  const inbox = board.watch({ from: 'beginning' });
-  await board.node('n1').send('a');
-  const received = await read(inbox, 4);
-  await first.kill();
-  await using _second = await serve();
-  await using reopened = await open();
-  expect([board.existed, reopened.existed]).toEqual([false, true]);
-  await reopened.node('n2').send('b');
-  const rest = await read(reopened.watch({ resumeToken: received[1]?.resumeToken }), 6);
-  received.push(...(await read(inbox, 4)));
-  const expected = ['a', 'b'].flatMap((text) => ['n1', 'n2', 'n3', 'n4'].map((node) => `${text} at ${node}`));
-  const format = (messages: readonly NodeMessage[]) =>
-    messages.map(({ text, node }) => `${text} at ${node}`).sort((a, b) => (a < b ? -1 : 1));
-  expect(format(received)).toEqual(expected);
-  expect(format([...received.slice(0, 2), ...rest])).toEqual(expected);
-  await inbox.return();
+test('a watch yields each delivery once even if the nodes of a cluster and the reader restart', async () => {
+  await using n1 = await startNode({ name: 'n1', cluster: 'board', data: newDirectory() });
+  await using n2 = await startNode({ name: 'n2', cluster: 'board', join: [n1], data: newDirectory() });
+  const inbox = n2.watch({ from: 'beginning' });
+  await n1.send('a');
+  const [first] = await read(inbox, 1);
+  await n2.kill();
+  await n1.send('b');
+  await n1.restart(); // Only the data directory of n1 has "b" now.
+  await n2.restart();
+  await n1.send('c');
+  expect([first, ...(await read(inbox, 2))]).toMatchObject([{ text: 'a' }, { text: 'b' }, { text: 'c' }]);
+  const rest = n2.watch({ resumeToken: first?.resumeToken });
+  expect(await read(rest, 2)).toMatchObject([{ text: 'b' }, { text: 'c' }]);
+  await Promise.all([inbox.return(), rest.return()]);
 });
