@@ -83,7 +83,7 @@ func CreateNetwork(ctx context.Context, address string, request *npb.CreateNetwo
 // Every field that is set in request must match the request that created that network, or the call fails with
 // codes.AlreadyExists.
 //
-// If the server runs with "--data DIR", networks on real sockets survive a server restart. Emulated networks do not.
+// The network exists until it is deleted or the server stops.
 func OpenNetwork(ctx context.Context, address, name string, request *npb.CreateNetworkRequest, options ...grpc.DialOption) (*Network, error) {
 	openRequest := &npb.CreateNetworkRequest{}
 	proto.Merge(openRequest, request)
@@ -174,7 +174,7 @@ func (n *Network) findNode(ctx context.Context, name string) (*npb.NetworkNode, 
 
 // Watch is like [Node.Watch], but merges the messages of all nodes into one stream. A message appears once for each
 // node that accepts it, and its Node field names that node. A message's resume token continues the whole stream,
-// including after a restart of the client or the server.
+// including after a restart of the client.
 func (n *Network) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	return n.Node("*").Watch(ctx, options...)
 }

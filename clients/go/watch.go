@@ -320,7 +320,6 @@ func (s *subscription) resume(cause error, subscribe func() error) error {
 type dedup struct {
 	highest, earlier map[vectorKey]uint32
 	first            map[vectorKey]*pb.NodeMessage
-	epochs           map[string]string // epoch of each origin when the watch started
 }
 
 // vectorKey identifies a sequence of rumor IDs. It includes the receiving node because a network watch delivers each
@@ -331,7 +330,7 @@ type vectorKey struct {
 }
 
 func newDedup() *dedup {
-	return &dedup{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, epochs: map[string]string{}}
+	return &dedup{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}}
 }
 
 // restart records that the node has started a new log.
@@ -345,7 +344,6 @@ func (s *dedup) restart() {
 // markSeen marks all rumors that a version vector covers as delivered.
 func (s *dedup) markSeen(entries []*pb.VersionVectorEntry) {
 	for _, entry := range entries {
-		s.epochs[entry.Origin] = entry.GetEpoch()
 		s.record(vectorKey{origin: entry.Origin, epoch: entry.GetEpoch()}, entry.LastId)
 	}
 }
@@ -369,16 +367,9 @@ func (s *dedup) add(message *pb.NodeMessage) bool {
 	if !isOwn {
 		s.detectIDReuse(key, message)
 	}
-	isOld := isEarlierEpoch(message.GetEpoch(), s.epochs[message.Origin])
-	isNew := isOwn || !isOld && message.Id > s.earlier[key]
+	isNew := isOwn || message.Id > s.earlier[key]
 	s.record(key, message.Id)
 	return isNew
-}
-
-// isEarlierEpoch compares the numeric epochs of a network. The epochs of a cluster are longer and have no order.
-func isEarlierEpoch(epoch, other string) bool {
-	const clusterEpochLength = 16
-	return len(other) < clusterEpochLength && (len(epoch) < len(other) || len(epoch) == len(other) && epoch < other)
 }
 
 // detectIDReuse resets the state for an origin that has restarted its IDs at 1, which happens if every node that had

@@ -26,15 +26,11 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   private readonly cache: CachedResponse[] = [];
   readonly wallTime = (at: number): number => this.control.wallTime(at);
 
-  /**
-   * @param shutdownSignal Signal that is aborted when the node or the server starts to close.
-   * @param epochOf Returns the epoch of a rumor (see `NodeMessage.epoch`). Undefined if epochs are not tracked.
-   */
+  /** @param shutdownSignal Signal that is aborted when the node or the server starts to close. */
   constructor(
     readonly control: Control,
     readonly version: string,
     readonly shutdownSignal: AbortSignal,
-    readonly epochOf?: (origin: string, id: number) => string | undefined,
   ) {
     this.log = control.query((node) => node.log);
     this.notifier = new ChangeNotifier(control, shutdownSignal);
@@ -53,11 +49,8 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   readonly resumeTokenAt = (position: number): string => encodeResumeToken(this.log, this.incarnation, position);
 
   /** Converts the log entry at `position` to a NodeMessage. */
-  readonly messageAt = (position: number): NodeMessage => {
-    const entry = this.log.at(position);
-    const epoch = entry.kind === 'rumor' || entry.kind === 'gap' ? this.epochOf?.(entry.origin, entry.id) : undefined;
-    return toMessage(entry, position, this.wallTime, this.resumeTokenAt(position + 1), epoch);
-  };
+  readonly messageAt = (position: number): NodeMessage =>
+    toMessage(this.log.at(position), position, this.wallTime, this.resumeTokenAt(position + 1));
 
   /**
    * Returns the encoded WatchRumors response that contains only the message at `position`. The response is the same for

@@ -65,24 +65,6 @@ describe('network server commands', () => {
     );
   });
 
-  test('create --storage warns that the network will be lost if the server has no data directory', async () => {
-    const { status, stderr } = await run(
-      'network',
-      'create',
-      '--topology',
-      'ring',
-      '--nodes',
-      '3',
-      '--engine',
-      'local',
-      '--storage',
-    );
-    expect([status, stderr]).toEqual([
-      0,
-      expect.stringMatching(/^note: this network and its data will be lost when the server stops; .* --data DIR\n$/),
-    ]);
-  });
-
   test('peerster call --network selects the target network for both NetworkService and NodeService methods', async () => {
     for (const name of ['one', 'two'])
       await outputOf('create', '--topology', 'ring', '--nodes', '3', '--network', name);

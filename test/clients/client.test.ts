@@ -433,13 +433,6 @@ describe('Deduplicator', () => {
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
-  test("Deduplicator drops rumors whose publisher's epoch had already ended when the watch started", () => {
-    const seen = new Deduplicator();
-    seen.markSeen([{ origin: 'a', epoch: '2', lastId: 2 }]);
-    seen.startNewLog();
-    expect(['1', '2', '3'].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
-  });
-
   test('Deduplicator accepts every message that has no ID', () => {
     const seen = new Deduplicator();
     seen.startNewLog();

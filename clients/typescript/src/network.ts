@@ -118,7 +118,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
 
   /**
    * Opens the network with the given name, creating it if it does not exist. `existed` reports which case applied.
-   * With `peerster network serve --data DIR`, networks on real sockets survive a restart of the server.
+   * The network exists until it is deleted or the server stops.
    *
    * @param network - The network to create. If the network exists, the fields that are set must match it.
    * @throws {PeersterError} `NAME_IN_USE` if the existing network does not match, or the errors of `create`.

@@ -321,8 +321,6 @@ export class Deduplicator {
   private readonly highestIds = new Map<string, number>();
   /** Snapshot of `highestIds` from the start of the current log. */
   private earlierIds = new Map<string, number>();
-  /** Epoch of each origin when the watch started. Rumors of earlier epochs are not new. */
-  private readonly initialEpochs = new Map<string, string>();
   /** First rumor seen in each ID sequence. The keys come from `keyOf`. */
   private readonly firstRumors = new Map<string, NodeMessage>();
 
@@ -333,10 +331,7 @@ export class Deduplicator {
 
   /** Marks every rumor that a version vector covers as seen. */
   markSeen(vector: readonly VersionVectorEntry[]): void {
-    for (const { origin, epoch = '', lastId } of vector) {
-      this.initialEpochs.set(origin, epoch);
-      this.recordId(keyOf({ node: '', epoch, origin }), lastId);
-    }
+    for (const { origin, epoch, lastId } of vector) this.recordId(keyOf({ node: '', epoch, origin }), lastId);
   }
 
   /** Records a message and returns whether it is new. */
@@ -347,8 +342,7 @@ export class Deduplicator {
     // A rumor that the node itself published after a restart is new, even if the node reused an ID.
     const isOwn = message.receivedFrom === '';
     if (!isOwn) this.detectIdReuse(key, message);
-    const isOldEpoch = isEarlierEpoch(message.epoch ?? '', this.initialEpochs.get(message.origin) ?? '');
-    const isNew = isOwn || (!isOldEpoch && message.id > (this.earlierIds.get(key) ?? 0));
+    const isNew = isOwn || message.id > (this.earlierIds.get(key) ?? 0);
     this.recordId(key, message.id);
     return isNew;
   }
@@ -378,13 +372,6 @@ export class Deduplicator {
     if (id > (this.highestIds.get(key) ?? 0)) this.highestIds.set(key, id);
   }
 }
-
-/** Compares the numeric epochs of a network. The epochs of a cluster are longer and have no order. */
-function isEarlierEpoch(epoch: string, other: string): boolean {
-  return epoch.length < CLUSTER_EPOCH_LENGTH && other.length < CLUSTER_EPOCH_LENGTH && Number(epoch) < Number(other);
-}
-
-const CLUSTER_EPOCH_LENGTH = 16;
 
 /** Identifies a sequence of IDs. IDs are tracked per origin, per epoch and, in a network-wide watch, per node. */
 function keyOf({ node, epoch, origin }: Pick<NodeMessage, 'node' | 'epoch' | 'origin'>): string {

@@ -23,20 +23,17 @@ const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
  * @param position Zero-based position of the entry in the log.
  * @param wallTime Converts a time on the node's clock to milliseconds since the Unix epoch.
  * @param resumeToken Token that resumes reading after this entry.
- * @param epoch Epoch of the rumor's ID outside a cluster, if known.
  */
 export function toMessage(
   entry: LogEntry,
   position: number,
   wallTime: (at: number) => number,
   resumeToken: string,
-  epoch?: string,
 ): NodeMessage {
   const gap = gapOf(entry);
   const { text, data, topic } = toPublicContent(entry);
   return {
     kind: KINDS[entry.kind],
-    epoch,
     ...splitOrigin(entry.origin),
     id: entry.id,
     text: gap === undefined ? text : '',

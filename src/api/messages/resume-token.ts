@@ -55,6 +55,9 @@ function write(value: number, from: number, to: number): void {
 /** Returns the log position that a resume token encodes, which is the zero-based index of the next entry to read. */
 export const decodePosition = (token: string): number => read(token, 0, POSITION_END);
 
+/** Returns the part of a resume token that identifies its log. */
+export const decodeIncarnationHash = (token: string): number => read(token, CHECKSUM_END, INCARNATION_END);
+
 function read(token: string, from: number, to: number): number {
   return Array.from(token.slice(from, to), (digit) => DIGITS.indexOf(digit)).reduce(
     (value, digit) => 64 * value + digit,
@@ -91,7 +94,7 @@ export function decodeResumeToken(
     throw invalidRequest(`invalid ${field}: must be a token returned by this API; omit it to start over`);
   const position = decodePosition(token);
   const checksum = read(token, POSITION_END, CHECKSUM_END);
-  if (read(token, CHECKSUM_END, INCARNATION_END) !== hashIncarnation(incarnation) || position > log.end)
+  if (decodeIncarnationHash(token) !== hashIncarnation(incarnation) || position > log.end)
     return { position: log.oldest, logReset: true };
   const isDifferentLog =
     checksum !== NO_CHECKSUM && position > log.oldest && checksum !== checksumAt(log, position - 1);

@@ -80,11 +80,8 @@ function describeStorage(storage: StorageControl | undefined): NodeStorage | und
   return { dataDirectory: directory, syncMode: stringToEnum(SyncMode, sync), full: full !== undefined };
 }
 
-export function getVersionVector({ control, epochOf }: ReadonlyServiceContext): GetVersionVectorResponse {
-  const origins = control.query(listVersionVector).map(toVersionVectorEntry);
-  return {
-    versionVector: origins.map((each) => ({ ...each, epoch: each.epoch ?? epochOf?.(each.origin, each.lastId) })),
-  };
+export function getVersionVector({ control }: ReadonlyServiceContext): GetVersionVectorResponse {
+  return { versionVector: control.query(listVersionVector).map(toVersionVectorEntry) };
 }
 
 export function describeSettings(settings: Settings): Setting[] {

@@ -5,7 +5,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
-import { isEpoch } from '../../core/protocol/epoch.js';
+import { validateEpoch } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageLog } from '../../core/rumors/log.js';
@@ -288,8 +288,7 @@ export function toWaitOptions(
 
 function checkVector(origins: readonly VersionVectorEntry[]): void {
   for (const { origin, epoch = '', lastId } of origins) {
-    if (!isEpoch(epoch) && !/^\d{0,10}$/.test(epoch))
-      throw invalidRequest(`invalid epoch "${epoch.slice(0, 40)}": must be the epoch of a message, or unset`);
+    validateEpoch(epoch);
     if (origin === '')
       throw invalidRequest(
         'every version_vector entry requires an origin (the name of the node whose rumors to wait for)',

@@ -165,17 +165,13 @@ function serveParser(io: Io): Parser {
   const parser = new Parser('serve')
     .summary('serve the API that creates and controls networks')
     .description(
-      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks. With --data, networks on real sockets are restored when the server restarts.',
+      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks.',
     )
     .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), DEFAULT_PORTS.apiPort)
     .option('--host <address>', 'address to listen on', '127.0.0.1')
     .option(
       '--public-url <url...>',
       'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
-    )
-    .option(
-      '--data <dir>',
-      'directory in which to save networks so that they survive a server restart (created if missing); emulated networks are not saved',
     )
     .addOption(
       attachOption(

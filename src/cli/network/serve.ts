@@ -27,8 +27,6 @@ export interface ServeFlags extends ProgramFlags {
   readonly publicUrl?: readonly string[];
   readonly tls?: string;
   readonly tokenFile?: string;
-  /** Directory in which networks are persisted across server restarts. */
-  readonly data?: string;
   readonly ready?: boolean;
   /** Whether clients may start external programs. */
   readonly allowPrograms?: boolean;
@@ -79,7 +77,6 @@ async function serveUntilStopped(
     allowStrategies = false,
     metrics,
     attach,
-    data,
   } = flags;
   const stop = io.stopSignal();
   withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
@@ -95,7 +92,6 @@ async function serveUntilStopped(
     tokenFile,
     maxConnections: flags.maxConnections,
     limits,
-    dataDirectory: data,
     onNotice: (advice) => log(`peerster network: ${advice}`, 'info'),
     onInternalError: (message, error) =>
       log(`peerster network: ${message}: ${error instanceof Error ? error.stack : String(error)}`, 'error'),
@@ -117,26 +113,22 @@ async function serveUntilStopped(
   }
 }
 
-function formatStart(server: NetworkServer, { ready = false, output, data }: ServeFlags): string {
-  if (!ready && output !== 'json') return output === 'none' ? '' : formatWelcome(server, data !== undefined);
+function formatStart(server: NetworkServer, { ready = false, output }: ServeFlags): string {
+  if (!ready && output !== 'json') return output === 'none' ? '' : formatWelcome(server);
   const { address, pageUrl, metricsUrl, access } = server;
   const served = { webUrl: pageUrl, metricsUrl, tls: access?.tls, tokenFile: access?.tokenFile };
   const common = output === 'json' ? commonJsonLogFields({ node: undefined, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, address, ...served, pid: process.pid, ...common })}\n`;
 }
 
-function formatWelcome({ address, pageUrl, access }: NetworkServer, isPersistent: boolean): string {
-  const stopHint = isPersistent
-    ? 'Press Ctrl-C to stop. Networks on real sockets are restored on restart; emulated networks are discarded.'
-    : 'Press Ctrl-C to stop the server and all its networks.';
-  const storageFlags = isPersistent ? ' --engine local --storage' : '';
+function formatWelcome({ address, pageUrl, access }: NetworkServer): string {
   const program = programName(process.argv[1]);
   const server = `--address ${address}${formatCredentials(access)}`;
   return [
     `Serving the network API at ${address} and the web UI at ${pageUrl}`,
-    stopHint,
+    'Press Ctrl-C to stop the server and all its networks.',
     'Try these commands in another terminal:',
-    `  ${program} network create ${server} --topology ring --nodes 20${storageFlags}`,
+    `  ${program} network create ${server} --topology ring --nodes 20`,
     `  ${program} send ${server} --node n1 "hello"`,
     `  ${program} network run-until converged ${server}`,
     `  ${program} messages ${server} --node n11`,

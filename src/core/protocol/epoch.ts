@@ -3,7 +3,7 @@
 // Inside the core and on the wire, a name and an epoch together are one ordinary origin string. The separator is a
 // control character, which a node name cannot contain. An origin without an epoch is just the node's name.
 
-import { PeersterError } from './errors.js';
+import { invalidRequest, PeersterError } from './errors.js';
 import { LIMITS } from './limits.js';
 import type { Random } from './random.js';
 import { utf8Length } from './utf8.js';
@@ -36,10 +36,7 @@ export function splitOrigin(origin: string): { origin: string; epoch?: string } 
   return hasEpoch(origin) ? { origin: nodeNameOf(origin), epoch: epochOf(origin) } : { origin };
 }
 
-/**
- * Reverses `splitOrigin`. An epoch that a network server has assigned outside a cluster is ignored, because it is not
- * part of the origin.
- */
+/** Reverses `splitOrigin`. */
 export function originOf({
   origin,
   epoch = '',
@@ -47,7 +44,7 @@ export function originOf({
   readonly origin: string;
   readonly epoch?: string | undefined;
 }): string {
-  return isEpoch(epoch) ? joinOrigin(origin, epoch) : origin;
+  return joinOrigin(origin, epoch);
 }
 
 /** Formats an origin for diagnostics, as `name` or `name@epoch`. */
@@ -73,6 +70,12 @@ export function hasInvalidEpoch(origin: string, isInCluster: boolean): boolean {
 /** Draws a reproducible epoch for an emulated node. A real node must use a secure source instead. */
 export function drawEpoch(random: Random): string {
   return [random.next(), random.next()].map((word) => word.toString(16).padStart(8, '0')).join('');
+}
+
+/** Throws INVALID_REQUEST unless the epoch in a request is valid or empty. */
+export function validateEpoch(epoch: string): void {
+  if (epoch !== '' && !isEpoch(epoch))
+    throw invalidRequest(`invalid epoch "${epoch.slice(0, 40)}": must be the epoch of a message, or unset`);
 }
 
 /** Throws INVALID_NAME if a node name leaves no room for an epoch. */

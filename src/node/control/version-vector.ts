@@ -1,6 +1,6 @@
 // Presents a node's version vector to clients, which refer to origins by node name and, optionally, by epoch.
 
-import { isEpoch, joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
+import { joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { NodeView } from './node-control.js';
 
@@ -22,5 +22,5 @@ export function listVersionVector(node: NodeView): readonly Want[] {
 
 /** Returns the origin that a client refers to. Without an epoch, this is the node's latest known epoch. */
 export function resolveOrigin(node: NodeView, { origin, epoch = '' }: Omit<RequestedRumors, 'lastId'>): string {
-  return isEpoch(epoch) ? joinOrigin(origin, epoch) : (node.latestOriginOf?.(origin) ?? origin);
+  return epoch === '' ? (node.latestOriginOf?.(origin) ?? origin) : joinOrigin(origin, epoch);
 }

@@ -81,8 +81,8 @@ export interface EngineOptions {
    */
   readonly createObservers?: TrafficObserverFactory | undefined;
   /**
-   * Called with the new socket engine before its first node starts. Observers that are added here also see the messages
-   * that nodes restore from their logs.
+   * Called with the new socket engine before its first node starts. Observers that are added here also see the events
+   * that occur while the nodes start.
    */
   readonly onCreated?: ((engine: Engine) => void) | undefined;
   /**
@@ -104,11 +104,6 @@ export interface EngineOptions {
    * simulates disk faults.
    */
   readonly storage?: DiskBehavior | undefined;
-  /**
-   * Directory for the data and keys of nodes on real sockets, so that a later process can restore them. The default is
-   * a temporary directory.
-   */
-  readonly dataDirectory?: string | undefined;
   /** Time slicing and cancellation of the network's startup. A canceled startup releases all resources. */
   readonly setUp?: TimeSlicingOptions | undefined;
 }

@@ -5,7 +5,6 @@ import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { settings } from '../../core/protocol/settings.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
-import { ConvergenceTarget } from '../engines/convergence.js';
 import type { Engine } from '../engines/engine.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { EngineOptions } from '../engines/options.js';
@@ -16,7 +15,6 @@ import { MembershipMonitor } from '../recording/membership-monitor.js';
 import { checkMembership } from '../scenario/checks/membership.js';
 import { checkAttachedScenario, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
-import type { LinkFault } from '../scenario/faults/fault.js';
 import { PerLinkBehavior } from '../scenario/links/per-link-behavior.js';
 import { planScenario } from '../scenario/plan-scenario.js';
 import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
@@ -33,14 +31,7 @@ import { type FirstFailure, ScenarioRunner } from './scenario-runner.js';
 interface OpenNetworkOptions
   extends Pick<
     EngineOptions,
-    | 'audit'
-    | 'shouldCountPackets'
-    | 'programStarter'
-    | 'uiPort'
-    | 'hasPrivateNodes'
-    | 'loop'
-    | 'dataDirectory'
-    | 'setUp'
+    'audit' | 'shouldCountPackets' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'setUp'
   > {
   /** Overrides the scenario's engine. */
   readonly engine?: EngineKind;
@@ -48,8 +39,6 @@ interface OpenNetworkOptions
   readonly seed?: number;
   /** Overrides the scenario's dissemination strategy. */
   readonly strategy?: NamedStrategy | undefined;
-  /** Faults to activate before the first node starts. Faults that refer to nodes that do not exist yet are skipped. */
-  readonly initialFaults?: readonly LinkFault[];
   /** Factories for observers that receive every datagram and event. */
   readonly observers?: readonly RunObserverFactory[] | undefined;
 }
@@ -68,7 +57,6 @@ export async function openNetwork(
     engine: kind = given.engine,
     seed = given.seed ?? 1,
     observers: factories = [],
-    initialFaults = [],
     ...options
   }: OpenNetworkOptions = {},
 ): Promise<ScenarioRunner> {
@@ -80,7 +68,7 @@ export async function openNetwork(
     resolveLinksIncrementally(schedule.topology, scenario.nodes, random.fork('topology')),
     options.setUp,
   );
-  const faults = createFaults(scenario, random, initialFaults);
+  const faults = new ActiveFaults(random.fork('faults'), namesOf(scenario), scenario.links);
   const firstFailure: FirstFailure = { error: undefined };
   const { strategy, strategies, areCourseStrategies, measures } = await loadStrategies(
     scenario,
@@ -95,13 +83,11 @@ export async function openNetwork(
     { isTree: strategies.has('tree'), areCourseStrategies },
     links,
   );
-  let target: ConvergenceTarget | undefined;
   let members: MembershipMonitor | undefined;
   const monitorMembers = (engine: Engine) => scenario.membership && new MembershipMonitor(engine, faults, scenario);
   const engine = await openObserved(kind, observers, {
     ...options,
     onCreated: (created) => {
-      target = new ConvergenceTarget(created);
       members = monitorMembers(created);
     },
     seed,
@@ -129,7 +115,6 @@ export async function openNetwork(
       faults,
       links,
       random,
-      convergenceTarget: target ?? new ConvergenceTarget(engine),
       members,
       firstFailure,
       strategies,
@@ -204,17 +189,6 @@ async function openObserved(
     observers?.close();
     throw error;
   }
-}
-
-function createFaults(scenario: Scenario, random: Random, first: readonly LinkFault[]): ActiveFaults {
-  const faults = new ActiveFaults(random.fork('faults'), namesOf(scenario), scenario.links);
-  for (const fault of first)
-    try {
-      faults.add(fault);
-    } catch (error) {
-      if (!(error instanceof PeersterError)) throw error;
-    }
-  return faults;
 }
 
 function namesOf({ nodes }: Scenario): readonly string[] {

@@ -9,7 +9,7 @@ import type { Random } from '../../core/protocol/random.js';
 import { checkAssertion, computeResult, type RecordedRun } from '../checker/result.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';
-import { type ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
+import { ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
 import { InvariantViolationError } from '../engines/emulated/invariants.js';
 import type { Engine } from '../engines/engine.js';
 import type { CustomMetricCollector } from '../recording/custom-metrics.js';
@@ -54,7 +54,6 @@ interface RunnerComponents {
   /** The links at the start of the run. */
   readonly links: Links;
   readonly random: Random;
-  readonly convergenceTarget: ConvergenceTarget;
   readonly members?: MembershipMonitor | undefined;
   readonly firstFailure: FirstFailure;
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
@@ -67,7 +66,7 @@ export class ScenarioRunner {
   readonly engine: Engine;
   readonly faults: ActiveFaults;
   readonly timeline: TimelineExecutor;
-  /** The messages that every node must have for convergence, including those that a restored network already had. */
+  /** The messages that every node must have for convergence. */
   readonly convergenceTarget: ConvergenceTarget;
   /** Tracks the member lists of the nodes. Undefined if the network has no membership. */
   readonly members: MembershipMonitor | undefined;
@@ -97,7 +96,7 @@ export class ScenarioRunner {
     const { engine, faults, firstFailure } = parts;
     this.engine = engine;
     this.faults = faults;
-    this.convergenceTarget = parts.convergenceTarget;
+    this.convergenceTarget = new ConvergenceTarget(engine);
     this.members = parts.members;
     this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
     const fail = (failure: Error) => {

@@ -22,7 +22,7 @@ import { Waiter } from '../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';
-import type { EpochTracker } from './epochs.js';
+import { foreignTokenError } from './resume-token-guard.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages, getVersionVector } = methods;
@@ -45,7 +45,8 @@ const STREAMS_PER_STEP = 64;
 interface WatchedNetwork {
   readonly engine: Engine;
   readonly nodeRoutes: { to(node: number): NodeRoute };
-  readonly epochs: EpochTracker;
+  /** Time of each node's latest crash, in milliseconds of network time, by node index. */
+  readonly crashTimes: ReadonlyMap<number, number>;
   /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
   /** Throws CLOSED if the network is closing. */
@@ -142,15 +143,22 @@ class ResumeTokens {
 /** Matches the entry of one node: an optional resume token, followed by an optional `@TIME`. */
 const ENTRY_PATTERN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
 
-/** Parses a combined resume token, and drops the entries of nodes for which `isKnown` returns false. */
-function parseResumeTokens(text: string, isKnown: (node: string) => boolean): ResumeTokens {
-  if (text === '') return new ResumeTokens();
+/**
+ * Parses a combined resume token. Throws INVALID_REQUEST if the token is
+ * malformed, and RESUME_TOKEN_EXPIRED if it names a node that has never been in this network.
+ */
+function parseResumeTokens(text: string, engine: Engine): ResumeTokens {
+  const entries = text === '' ? [] : parseEntries(text);
+  if (entries.some(([name]) => engine.find(name) === undefined)) throw foreignTokenError();
+  return new ResumeTokens(entries);
+}
+
+function parseEntries(text: string): [node: string, text: string][] {
   try {
     const entries = text.startsWith('*{')
       ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
       : undefined;
-    if (entries?.every(([, token]) => ENTRY_PATTERN.test(token)) === true)
-      return new ResumeTokens(entries.filter(([name]) => isKnown(name)));
+    if (entries?.every(([, token]) => ENTRY_PATTERN.test(token)) === true) return entries;
   } catch {
     // Malformed JSON is reported below.
   }
@@ -195,7 +203,7 @@ class AllNodesWatch {
     private readonly request: api.WatchRumorsRequest,
     private readonly call: CallContext,
   ) {
-    this.tokens = parseResumeTokens(request.resumeToken, (name) => hosted.engine.find(name) !== undefined);
+    this.tokens = parseResumeTokens(request.resumeToken, hosted.engine);
     this.isFromBeginning = request.fromBeginning || request.resumeToken !== '';
   }
 
@@ -287,11 +295,8 @@ class AllNodesWatch {
     return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(originOf(message)) ?? 0) : age > 0;
   }
 
-  /** Returns a node's version vector, with epochs. */
   private versionVectorOf(node: number): api.VersionVectorEntry[] {
-    const { engine, epochs } = this.hosted;
-    const origins = engine.vector(node).map(toVersionVectorEntry);
-    return origins.map((each) => ({ ...each, epoch: each.epoch ?? epochs.epochOf(each.origin, each.lastId) }));
+    return this.hosted.engine.vector(node).map(toVersionVectorEntry);
   }
 
   private markAbsent(node: number): void {
@@ -310,9 +315,11 @@ class AllNodesWatch {
 
   /** Reports whether a node is down and has been down since the watch originally started. */
   private hasBeenDown(node: number): boolean {
-    const { engine, epochs } = this.hosted;
+    const { engine, crashTimes } = this.hosted;
     const name = engine.names[node] as string;
-    return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(epochs.downSince(name))) <= 0;
+    return (
+      engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(crashTimes.get(node) ?? -1)) <= 0
+    );
   }
 
   private deduplicatorFor(node: string): Deduplicator {
@@ -421,7 +428,7 @@ async function awaitMessage(
  * evaluation scans only the entries that were added since the previous one.
  */
 function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
-  const tokens = parseResumeTokens(pageToken, (name) => engine.find(name) !== undefined);
+  const tokens = parseResumeTokens(pageToken, engine);
   // Outside a cluster, the watch that accompanies this call refuses a topic.
   const wanted = toEntryFilter(filter, true);
   const scanned: number[] = [];

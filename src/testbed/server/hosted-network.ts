@@ -17,7 +17,6 @@ import { type Settings, settings } from '../../core/protocol/settings.js';
 import type {
   CreateNetworkRequest,
   NetworkServiceDefinition,
-  NewNode,
   TimelineEntry,
 } from '../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../node/control/node-control.js';
@@ -32,14 +31,15 @@ import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
-import { EpochTracker, RemoteNodeRoute } from './epochs.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
+import { LatestOrigins } from './latest-origins.js';
 import { LinkedNodeRoute } from './linked-node-route.js';
 import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
-import type { NetworkDirectory } from './network-directory.js';
 import { NetworkEventLog } from './network-event-log.js';
 import { OutputLineStore } from './output-line-store.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
+import { RemoteNodeRoute } from './remote-node-route.js';
+import { ResumeTokenGuard } from './resume-token-guard.js';
 
 interface HostedNetworkOptions {
   /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
@@ -73,7 +73,9 @@ export class HostedNetwork {
   readonly eventLog: NetworkEventLog;
   readonly faults: TimedFaults;
   readonly nodeRoutes: NodeRoutes;
-  readonly epochs: EpochTracker;
+  readonly latestOrigins: LatestOrigins;
+  /** Time of each node's latest crash, in milliseconds of network time, by node index. */
+  readonly crashTimes = new Map<number, number>();
   readonly lines: OutputLineStore;
   readonly tracer: UnicastTracer;
   readonly programs: ProgramPolicy;
@@ -82,12 +84,6 @@ export class HostedNetwork {
   readonly strategy: string;
   readonly commands: CommandHistory;
   readonly request: CreateNetworkRequest | undefined;
-  /** The NewNode request for each node that was added after the network was created, keyed by node name. */
-  readonly added = new Map<string, NewNode>();
-  /** Names of nodes that were removed before a server restart. They stay reserved because their rumors may remain. */
-  readonly formerNames = new Set<string>();
-  /** The directory in which the network is persisted, or undefined if the network is not persistent. */
-  directory: NetworkDirectory | undefined;
   /** Source of randomness for requests that select random nodes. */
   readonly random: Random;
   readonly engine: Engine;
@@ -117,8 +113,11 @@ export class HostedNetwork {
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
-    this.epochs = new EpochTracker(engine, this.hasStorage);
-    this.nodeRoutes = new NodeRoutes(engine, this.commands, this.epochs);
+    this.latestOrigins = new LatestOrigins(engine);
+    engine.observe({
+      onNodeChange: (at, node, change) => void (change === 'crashed' && this.crashTimes.set(node, at)),
+    });
+    this.nodeRoutes = new NodeRoutes(engine, this.commands);
     this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
     this.tracer = new UnicastTracer(engine, faults);
     engine.observe(this.tracer);
@@ -130,11 +129,6 @@ export class HostedNetwork {
   /** The route to the pseudo-node `*`, which represents all nodes. */
   get allNodes(): NodeRoute {
     return (this.allNodesRoute ??= new LocalNodeRoute(this.closing, () => createAllNodesMethods(this)));
-  }
-
-  /** Whether the nodes persist their logs. */
-  get hasStorage(): boolean {
-    return this.network.scenario.storage !== undefined;
   }
 
   /** The network-wide settings, which individual nodes may override. */
@@ -176,12 +170,12 @@ export class HostedNetwork {
 class NodeRoutes {
   /** Routes by node index. `location` is the node's in-process object, or its `ip:port`. */
   private readonly byNode = new Map<number, { readonly location: object | string; readonly route: NodeRoute }>();
+  private readonly tokenGuard = new ResumeTokenGuard();
   private readonly stopObserving: () => void;
 
   constructor(
     private readonly engine: Engine,
     private readonly commands: CommandHistory,
-    private readonly epochs: EpochTracker,
   ) {
     // End a node's calls when the node stops, as would happen if it were a separate process.
     this.stopObserving = engine.observe({
@@ -205,10 +199,11 @@ class NodeRoutes {
     const existing = this.byNode.get(node);
     if (existing?.location === location) return existing.route;
     existing?.route.close();
-    const route =
+    const route = this.tokenGuard.wrap(
       external === undefined
         ? this.createRoute(location as NodeControl | string, node)
-        : this.createExternalRoute(external);
+        : this.createExternalRoute(external),
+    );
     this.byNode.set(node, { location, route });
     return route;
   }
@@ -225,9 +220,9 @@ class NodeRoutes {
   }
 
   private createDirectRoute(location: NodeControl | string, node: number): NodeRoute {
-    if (typeof location === 'string') return new RemoteNodeRoute(this.engine, this.epochs, node, location);
+    if (typeof location === 'string') return new RemoteNodeRoute(this.engine, node, location);
     return this.createLocalRoute(location.info.name, location.closing, (shutdownSignal, onPublish) =>
-      createNodeService(new ServiceContext(location, VERSION, shutdownSignal, this.epochs.epochOf), onPublish),
+      createNodeService(new ServiceContext(location, VERSION, shutdownSignal), onPublish),
     );
   }
 
@@ -235,11 +230,7 @@ class NodeRoutes {
   private createExternalRoute(node: ExternalNode): NodeRoute {
     const control = createExternalNodeControl(this.engine, node);
     return this.createLocalRoute(node.name, node.ending, (shutdownSignal, onPublish) =>
-      createExternalNodeService(
-        node,
-        new ServiceContext(control, VERSION, shutdownSignal, this.epochs.epochOf),
-        onPublish,
-      ),
+      createExternalNodeService(node, new ServiceContext(control, VERSION, shutdownSignal), onPublish),
     );
   }
 

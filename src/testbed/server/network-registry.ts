@@ -11,7 +11,6 @@ import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
 import { createUnmeasuredBudget, type MemoryAccount } from './memory-budget.js';
-import { NetworkDirectory } from './network-directory.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 
 /** Time without a call after which a temporary network is deleted, in milliseconds. */
@@ -34,27 +33,20 @@ export class NetworkRegistry {
   private readonly pending = new Map<string, PendingNetwork>();
   /** Networks that are being deleted. Their names become available when the deletion completes. */
   private readonly deleting = new Map<string, Promise<void>>();
-  /** Error messages of saved networks that could not be restored, by directory path. */
-  readonly restoreErrors = new Map<string, string>();
-  /** The errors and directories of networks that were stopped because they outgrew the memory budget, by name. */
-  private readonly stopped = new Map<
-    string,
-    { readonly message: string; readonly directory?: NetworkDirectory | undefined }
-  >();
+  /** The error messages of networks that were stopped because they outgrew the memory budget, by name. */
+  private readonly stopped = new Map<string, string>();
   private isClosed = false;
 
   /**
    * @param programs Policy for external programs and custom strategies.
    * @param engines Engines that are available. A browser supports only the emulated engine.
    * @param onAdded Callback for each new network.
-   * @param dataDirectory Directory in which networks on the `local` and `processes` engines are persisted.
    * @param budget The memory budget that the networks share.
    */
   constructor(
     readonly programs: ProgramPolicy = DEFAULT_PROGRAM_POLICY,
     private readonly engines: readonly EngineKind[] = ['emulated'],
     private readonly onAdded: (network: HostedNetwork) => void = () => {},
-    readonly dataDirectory?: string | undefined,
     readonly budget = createUnmeasuredBudget(),
   ) {}
 
@@ -134,18 +126,13 @@ export class NetworkRegistry {
     );
   }
 
-  /** Deletes a network and its directory, or cancels its creation. Throws UNKNOWN_NETWORK or INVALID_REQUEST. */
+  /** Deletes a network, or cancels its creation. Throws UNKNOWN_NETWORK or INVALID_REQUEST. */
   async remove(name: string): Promise<void> {
     const pendingNetwork = this.pending.get(name);
-    const stopped = this.stopped.get(name);
-    if (pendingNetwork === undefined && stopped !== undefined) {
-      this.stopped.delete(name);
-      await this.deleting.get(name);
-      return stopped.directory?.remove();
-    }
+    if (pendingNetwork === undefined && this.stopped.delete(name)) return this.deleting.get(name);
     if (pendingNetwork === undefined) {
       const hosted = this.find(name);
-      const ended = this.end(hosted).then(() => hosted.directory?.remove());
+      const ended = this.end(hosted);
       this.deleting.set(hosted.name, ended);
       return ended.finally(() => this.deleting.delete(hosted.name));
     }
@@ -177,12 +164,12 @@ export class NetworkRegistry {
     await hosted.close().finally(() => hosted.memory.close());
   }
 
-  /** Closes a network that has outgrown the memory budget. Its directory is preserved. */
+  /** Closes a network that has outgrown the memory budget. */
   private stop(hosted: HostedNetwork): void {
-    const { name, directory, memory } = hosted;
+    const { name, memory } = hosted;
     // Store only the message, because the stack trace of the error refers to the network's objects.
     const { message } = memory.stopped.reason as Error;
-    setBounded(this.stopped, name, { message, directory }, MAX_STOPPED_NETWORKS);
+    setBounded(this.stopped, name, message, MAX_STOPPED_NETWORKS);
     this.byName.delete(name);
     // The network may be in the middle of a step, so close it afterward.
     const ended = Promise.resolve().then(() => this.end(hosted));
@@ -197,27 +184,14 @@ export class NetworkRegistry {
         'NAME_IN_USE',
         `network "${name}" already exists; choose another name or delete the network first`,
       );
-    const restoreError = this.describeRestoreError(name);
-    // A new network with this name would hide the one that could not be restored.
-    if (restoreError !== undefined) throw new PeersterError('NAME_IN_USE', `${restoreError}, or choose another name`);
     return name;
   }
 
   private freeName(): string {
     for (let number = 1; ; number++) {
       const name = `net${number}`;
-      // Skip the names of saved networks that could not be restored.
-      const isSaved = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined;
-      if (!isSaved && !this.isTaken(name) && !this.stopped.has(name)) return name;
+      if (!this.isTaken(name) && !this.stopped.has(name)) return name;
     }
-  }
-
-  /** Returns an error message if a saved network with this name could not be restored, or undefined otherwise. */
-  private describeRestoreError(name: string): string | undefined {
-    const directory = this.dataDirectory === undefined ? undefined : NetworkDirectory.find(this.dataDirectory, name);
-    const reason = directory && this.restoreErrors.get(directory.path);
-    if (reason === undefined) return undefined;
-    return `cannot restore network "${name}": ${reason}. Its messages are in ${directory?.path}; fix the problem and restart the server`;
   }
 
   private isTaken(name: string): boolean {
@@ -232,9 +206,7 @@ export class NetworkRegistry {
         (term) => `network "${name}" is still being created; wait for ${term('CreateNetwork')} to finish`,
       );
     const stopped = name === '' ? [...this.stopped.values()].at(-1) : this.stopped.get(name);
-    if (stopped !== undefined) return new PeersterError('MEMORY_BUDGET_EXCEEDED', stopped.message);
-    const restoreError = this.describeRestoreError(name);
-    if (restoreError !== undefined) return new PeersterError('UNKNOWN_NETWORK', restoreError);
+    if (stopped !== undefined) return new PeersterError('MEMORY_BUDGET_EXCEEDED', stopped);
     if (this.listed.length === 0)
       return apiError('UNKNOWN_NETWORK', (term) => `no network exists yet; create one with ${term('CreateNetwork')}`);
     const suggestion = suggestSpelling(

@@ -53,13 +53,12 @@ import {
 import { advance, awaitConverged, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage, toTimelineCommand } from './network-messages.js';
 import type { NetworkRegistry } from './network-registry.js';
-import { saveAfterCommand } from './persistence.js';
 import { programPolicyForCall } from './program-messages.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
 import { watchNetwork } from './watch-network.js';
 
 /** Creates the NetworkService handlers. */
-export function createNetworkService(networks: NetworkRegistry): Methods {
+function createNetworkService(networks: NetworkRegistry): Methods {
   const find: FindNetwork = ({ network }) => networks.find(network);
   return { ...commandMethods(networks, find), ...queryMethods(networks, find) };
 }
@@ -68,16 +67,14 @@ type FindNetwork = (request: { readonly network: string }) => HostedNetwork;
 type Methods = ServiceHandlers<typeof NetworkServiceDefinition>;
 
 function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
-  /** Runs a command, and saves a persistent network before responding. */
+  /** Validates the node selections of a request, and runs its command within the memory budget. */
   const change = async <T>(
     request: { readonly network: string },
     command: (hosted: HostedNetwork) => T | Promise<T>,
   ): Promise<T> => {
     const hosted = find(request);
     checkSelections(hosted, request);
-    const response = await withinBudget(hosted, command);
-    saveAfterCommand(hosted);
-    return response;
+    return withinBudget(hosted, command);
   };
   return {
     createNetwork: async (request, call) => {
@@ -185,7 +182,6 @@ const runTimeline: NetworkHandler<'runTimeline'> = async (hosted, { entries, def
   const end = deferValidation
     ? scheduleCommands(hosted, admitTimeline(hosted, readReplay(hosted.engine, entries, hosted.random)))
     : await scheduleValidated(hosted, entries);
-  for (const { action } of entries) if (action?.$case === 'add') hosted.added.set(action.value.name, action.value);
   return { endTime: toDuration(end) };
 };
 

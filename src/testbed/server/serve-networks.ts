@@ -1,29 +1,21 @@
-// The entry point of the network server (`peerster network serve`). Restores saved networks, then serves the API, the
-// web UI and metrics.
+// The entry point of the network server (`peerster network serve`). Serves the API, the web UI and metrics.
 
 import { setMaxListeners } from 'node:events';
-import type { CallContext } from 'nice-grpc-common';
 import type { PortAccess } from '../../api/access/port-access.js';
-import { SCOPE_METADATA_KEY } from '../../api/access/scope.js';
-import { createCallContext } from '../../api/call-context.js';
 import { serveWeb } from '../../api/gateway/web-server.js';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import type { BindOptions, PortLabels } from '../../api/server/bind.js';
 import { type GrpcServer, type ListeningServer, listen } from '../../api/server/listen.js';
 import { createReflectionMethods } from '../../api/server/reflection.js';
 import type { InternalErrorHandler } from '../../api/status.js';
-import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { HostedNetwork } from './hosted-network.js';
 import { MemoryBudget } from './memory-budget.js';
-import { createNetwork } from './methods/create-network.js';
-import { lockDataDirectory, NetworkDirectory } from './network-directory.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
 import { NetworkRegistry } from './network-registry.js';
-import { createNetworkApi, createNetworkService, NETWORK_SERVER_SERVICES } from './network-service.js';
-import { persistNetwork, restoreNetwork } from './persistence.js';
+import { createNetworkApi, NETWORK_SERVER_SERVICES } from './network-service.js';
 import { openProcessHeap } from './process-heap.js';
 import type { ProgramPolicy } from './program-messages.js';
 
@@ -34,8 +26,6 @@ interface ServeNetworksOptions extends BindOptions {
   readonly limits?: LimitMonitor;
   /** Policy for external programs and custom strategies. */
   readonly programs?: ProgramPolicy;
-  /** Directory in which `local` and `processes` networks are persisted. If unset, all networks end with the server. */
-  readonly dataDirectory?: string | undefined;
   /** A running network to host from the start, and its name. */
   readonly network?: readonly [name: string, network: ScenarioRunner];
   /** Path of the web UI's HTML file. If set, the port also serves the web UI and the HTTP gateway. */
@@ -74,30 +64,20 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
   const budget = new MemoryBudget(openProcessHeap(), options.limits, options.onNotice);
   const metrics = await serveMetrics(options, budget, shutdown.signal);
-  const networks = new NetworkRegistry(
-    options.programs,
-    ENGINE_KINDS,
-    metrics?.onNetwork,
-    options.dataDirectory,
-    budget,
-  );
-  const { network, dataDirectory } = options;
-  let unlock = (): void => {};
+  const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, metrics?.onNetwork, budget);
+  const { network } = options;
   const end = async (): Promise<void> => {
     await networks.close();
     await metrics?.close();
-    unlock();
   };
   const methods = [...createNetworkApi(networks, shutdown.signal), ...createReflectionMethods(NETWORK_SERVER_SERVICES)];
   const listening = { labels: NETWORK_PORT_LABELS, ...options, shutdown, calls: metrics?.calls };
   const open = async (): Promise<ListeningServer> => {
-    if (dataDirectory !== undefined) unlock = await lockDataDirectory(dataDirectory);
-    await restoreNetworks(networks, options, shutdown.signal);
     if (network !== undefined)
       await networks.add(network[0], (name, _signal, memory) =>
         Promise.resolve(new HostedNetwork(name, network[1], { memory })),
       );
-    return listen(listening, methods); // Open the port last, so that the first client already finds all networks.
+    return listen(listening, methods); // Open the port last, so that the first client already finds the network.
   };
   const server = await open().catch(async (error: unknown) => {
     await end();
@@ -123,43 +103,4 @@ async function serveMetrics(
   if (address === undefined) return undefined;
   const { serveNetworkMetrics } = await import('./network-metrics.js');
   return serveNetworkMetrics(address, budget, shutdownSignal, limits);
-}
-
-/** Restores one network. On failure, the network is closed but its directory is preserved. */
-async function restoreFrom(
-  directory: NetworkDirectory,
-  networks: NetworkRegistry,
-  service: ReturnType<typeof createNetworkService>,
-  call: CallContext,
-): Promise<void> {
-  const saved = directory.read();
-  const hosted = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, directory);
-  try {
-    await restoreNetwork(hosted, saved, service, call);
-    persistNetwork(hosted, directory);
-  } catch (error) {
-    hosted.directory = undefined;
-    await networks.remove(hosted.name);
-    throw error;
-  }
-}
-
-/** Restores all saved networks. A failure is reported through `onNotice` and leaves that directory untouched. */
-async function restoreNetworks(
-  networks: NetworkRegistry,
-  options: ServeNetworksOptions,
-  signal: AbortSignal,
-): Promise<void> {
-  const { dataDirectory, tls, tokenFile, onNotice = () => {} } = options;
-  if (dataDirectory === undefined) return;
-  const hasAuthentication = tls !== undefined || tokenFile !== undefined;
-  const call = createCallContext({ headers: hasAuthentication ? [[SCOPE_METADATA_KEY, 'admin']] : [], signal });
-  const service = createNetworkService(networks);
-  for (const directory of NetworkDirectory.all(dataDirectory))
-    try {
-      await restoreFrom(directory, networks, service, call);
-    } catch (error) {
-      networks.restoreErrors.set(directory.path, (error as Error).message);
-      onNotice(`cannot restore the network in ${directory.path}: ${(error as Error).message}`);
-    }
 }

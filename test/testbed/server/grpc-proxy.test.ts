@@ -144,23 +144,3 @@ test('AwaitConverged also waits for a message that a remote node has published b
   await node('n2').sendMessage({ text: 'told' });
   expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
-
-test("a remote node's messages get a new epoch number if rumor IDs are reused after all nodes lose their state", async () => {
-  const { node, networks } = await startRemoteNodes();
-  const epochs = async (): Promise<unknown[]> => {
-    await node('n1').sendMessage({ text: 'a' });
-    await networks.awaitConverged({});
-    const [message] = await collect(stepReader(node('n2').watchRumors({ fromBeginning: true })), 1);
-    const [listed, { versionVector }] = [await node('n2').listMessages({}), await node('n2').getVersionVector({})];
-    return [message, listed.messages[0], versionVector.find(({ origin }) => origin === 'n1')].map(
-      (each) => each?.epoch,
-    );
-  };
-  const [first, ...others] = (await epochs()) as string[];
-  expect(others).toEqual([first, first]);
-  const nodes = { all: true, names: [] };
-  await networks.crashNodes({ nodes });
-  await networks.restartNodes({ nodes, memory: NodeMemory.NODE_MEMORY_LOST });
-  const next = String(Number(first) + 1);
-  expect(await epochs()).toEqual([next, next, next]);
-});

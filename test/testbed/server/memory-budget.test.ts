@@ -33,7 +33,7 @@ function startServer() {
   const heap = new FakeHeap();
   const log: string[] = [];
   const budget = new MemoryBudget(heap, new LimitMonitor((_, line) => log.push(line)), (line) => void log.push(line));
-  const registry = new NetworkRegistry(undefined, undefined, undefined, undefined, budget);
+  const registry = new NetworkRegistry(undefined, undefined, undefined, budget);
   onTestFinished(() => registry.close());
   const api = createInProcessApi(registry);
   const connect = (service: Parameters<typeof createServiceClient>[0], headers: [string, string][]) =>

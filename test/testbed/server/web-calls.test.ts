@@ -180,11 +180,9 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
   return outcomes;
 }
 
-/** Masks the values that differ between runs: random IDs, seeds, epochs and wall-clock times. */
+/** Masks the values that differ between runs: random IDs, seeds and wall-clock times. */
 function maskRandomValues(outcome: CallOutcome): CallOutcome {
-  const text = JSON.stringify(outcome, (key, value: unknown) =>
-    ['createTime', 'seed', 'epoch'].includes(key) ? 'any' : value,
-  );
+  const text = JSON.stringify(outcome, (key, value: unknown) => (['createTime', 'seed'].includes(key) ? 'any' : value));
   return JSON.parse(
     text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<="resumeToken":"[\w~]{12})[\w~]{5}/g, 'any'),
   ) as CallOutcome;

@@ -70,14 +70,6 @@ _Key = tuple[str, str, str]
 """(node, epoch, origin). A network-wide watch tracks each node separately, and IDs restart in each epoch."""
 
 
-_CLUSTER_EPOCH_LENGTH = 16
-
-
-def _is_earlier_epoch(epoch: str, other: str) -> bool:
-    """Compares the numeric epochs of a network. The epochs of a cluster are longer and have no order."""
-    return len(other) < _CLUSTER_EPOCH_LENGTH and (len(epoch), epoch) < (len(other), other)
-
-
 class Deduplicator:
     """Filters out rumors that a node accepts for a second time after it restarts with an empty log.
 
@@ -89,8 +81,6 @@ class Deduplicator:
         self._highest: dict[_Key, int] = {}
         self._earlier: dict[_Key, int] = {}
         self._first: dict[_Key, pb.NodeMessage] = {}
-        self._epochs: dict[str, str] = {}
-        """Epoch of each origin when the watch started. Rumors from earlier epochs are not new."""
 
     def restart(self) -> None:
         """Records that the node has started a new log."""
@@ -99,7 +89,6 @@ class Deduplicator:
     def mark_seen(self, origins: Iterable[pb.VersionVectorEntry]) -> None:
         """Marks every rumor in a version vector as seen."""
         for entry in origins:
-            self._epochs[entry.origin] = entry.epoch
             self._record(("", entry.epoch, entry.origin), entry.last_id)
 
     def add(self, message: pb.NodeMessage) -> bool:
@@ -116,8 +105,7 @@ class Deduplicator:
         is_own = message.received_from == ""
         if not is_own:
             self._detect_id_reuse(key, message)
-        is_old = _is_earlier_epoch(message.epoch, self._epochs.get(message.origin, ""))
-        is_new = is_own or (not is_old and message.id > self._earlier.get(key, 0))
+        is_new = is_own or message.id > self._earlier.get(key, 0)
         self._record(key, message.id)
         return is_new
 

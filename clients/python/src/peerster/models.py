@@ -64,8 +64,7 @@ class Message:
         destination: Recipient of a private message. Empty for other messages.
         resume_token: Opaque token that resumes a watch after this message.
         node: Name of the node that accepted the message. Set only by ``Network.watch``.
-        epoch: Sequence that ``id`` belongs to. In a cluster, it changes whenever the origin starts. In other networks,
-            it changes if the origin loses its state and reuses IDs. Otherwise None.
+        epoch: Sequence that ``id`` belongs to. It changes whenever the origin starts. None outside a cluster.
     """
 
     kind: MessageKind

@@ -48,10 +48,7 @@ const COMMANDS: readonly CommandDefinition[] = [
       ),
       new Option('--nodes <number>', 'number of nodes (default: 10)').argParser(integerParser(1, 10_000_000)),
       new Option('--engine <name>', 'engine that runs the nodes').choices(ENGINE_KINDS),
-      new Option(
-        '--storage',
-        'persist messages across node restarts, and across server restarts if the server uses --data',
-      ),
+      new Option('--storage', 'persist messages across node restarts'),
       attachOption(
         'attach to the running nodes listed in this file; the server must be able to reach them (see docs/guides/attached-nodes.md)',
       ),

@@ -201,7 +201,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
-      // Delete the node's data so that a later network does not restore it into a new node with the same name.
+      // Free the disk space now, because a network with churn removes nodes for as long as it runs.
       await this.directories.removeDataOf(slot.scenarioNode.name);
       if (!isGraceful) this.reportChange(node, 'removed');
       // Report unlink errors only after the node has been removed. Unlinking can fail if a neighbor is hung.
@@ -744,7 +744,7 @@ const REMOVE_OPTIONS = { recursive: true, force: true, maxRetries: 5 };
 class NodeDirectories {
   private root: string | undefined;
 
-  constructor(private readonly options: Pick<EngineOptions, 'storage' | 'dataDirectory'>) {}
+  constructor(private readonly options: Pick<EngineOptions, 'storage'>) {}
 
   /** A temporary directory that is created on first use and removed when the network closes. */
   get temporary(): string {
@@ -760,7 +760,7 @@ class NodeDirectories {
 
   /** Returns a node's data directory, or undefined if the network does not persist logs. */
   dataOf(name: string): string | undefined {
-    return this.options.storage === undefined ? undefined : join(this.dataRoot, toDirectoryName(name));
+    return this.options.storage === undefined ? undefined : join(this.temporary, toDirectoryName(name));
   }
 
   /**
@@ -780,9 +780,5 @@ class NodeDirectories {
 
   async remove(): Promise<void> {
     if (this.root !== undefined) await rm(this.root, REMOVE_OPTIONS);
-  }
-
-  private get dataRoot(): string {
-    return this.options.dataDirectory ?? this.temporary;
   }
 }

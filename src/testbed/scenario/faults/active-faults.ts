@@ -148,19 +148,6 @@ export class ActiveFaults {
     return this.ended.has(id);
   }
 
-  /** IDs of the faults that have been healed, oldest first. */
-  get endedIds(): readonly string[] {
-    return [...this.ended];
-  }
-
-  /**
-   * Records that the faults with these IDs have been healed, so that the IDs are not automatically assigned to new
-   * faults.
-   */
-  markEnded(ids: readonly string[]): void {
-    for (const id of ids) this.ended.add(id);
-  }
-
   /** Reserves the IDs of scheduled faults, so that no other fault is automatically assigned one of them. */
   reserve(ids: readonly string[]): void {
     for (const id of ids) this.reserved.add(id);

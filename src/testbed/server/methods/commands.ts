@@ -57,7 +57,6 @@ export function addNodes(
       await pace();
       nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
       const value = { ...node, name: names[at] as string, neighbors: [] };
-      hosted.added.set(value.name, value);
       if (value.program !== undefined) hosted.commands.omit(`the program of ${value.name}`);
       hosted.commands.add({ $case: 'add', value: { ...value, program: undefined } });
     }
@@ -93,8 +92,8 @@ export function readScenarioNode(
 }
 
 /** Returns the names of new nodes. A node without a requested name gets the next free name of the form `n7`. */
-function assignNames({ engine, formerNames }: HostedNetwork, requests: readonly api.NewNode[]): string[] {
-  const isUsed = (name: string): boolean => engine.find(name) !== undefined || formerNames.has(name);
+function assignNames({ engine }: HostedNetwork, requests: readonly api.NewNode[]): string[] {
+  const isUsed = (name: string): boolean => engine.find(name) !== undefined;
   const taken = new Set(requests.map(({ name }) => name).filter((name) => name !== ''));
   const assigned = new Set<string>();
   let nextNumber = engine.names.length;

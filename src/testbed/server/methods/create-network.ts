@@ -16,7 +16,6 @@ import type { AttachedNode } from '../../scenario/attached-node.js';
 import { complexityProblem, nodeCountProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
-import type { LinkFault } from '../../scenario/faults/fault.js';
 import { findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
 import {
   ENGINE_BY_INTERFACE,
@@ -44,10 +43,8 @@ import {
   estimateTimelineEntries,
   estimateYaml,
 } from '../memory-estimates.js';
-import { NetworkDirectory } from '../network-directory.js';
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
-import { createRestoreFaults, persistNetwork, saveNetwork, withSavedLinks } from '../persistence.js';
 import {
   checkDirectory,
   checkProgramsAllowed,
@@ -62,7 +59,6 @@ import { addNodes, readScenarioNode } from './commands.js';
 /**
  * Creates and registers a network. If creation fails or the call is canceled, all resources are released.
  *
- * @param restored The directory of a network that is being restored. Its timeline and workload are not started again.
  * @throws PeersterError with the code NAME_IN_USE, INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED,
  *   MISSING_SCOPE or MEMORY_BUDGET_EXCEEDED.
  */
@@ -70,7 +66,6 @@ export function createNetwork(
   networks: NetworkRegistry,
   request: CreateNetworkRequest,
   call: CallContext,
-  restored?: NetworkDirectory,
 ): Promise<HostedNetwork> {
   return networks.add(request.name, async (name, deleted, memory) => {
     const signal = AbortSignal.any([call.signal, deleted]);
@@ -78,25 +73,12 @@ export function createNetwork(
     const scenario = await runInTimeSlices(readScenario(request, memory, policy), slicingOptions(memory, signal));
     networks.checkEngine(scenario.engine);
     await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
-    const directory = restored ?? createDirectory(networks, scenario);
-    let hosted: HostedNetwork | undefined;
+    const hosted = await openHostedNetwork(networks, request, { scenario, memory }, { ...call, signal });
     try {
-      const saved = restored?.read();
-      const opened = saved === undefined ? scenario : withSavedLinks(scenario, saved);
-      const initialFaults = saved === undefined ? [] : createRestoreFaults(scenario, saved);
-      hosted = await openHostedNetwork(
-        networks,
-        request,
-        { scenario: opened, directory, initialFaults, memory },
-        { ...call, signal },
-      );
-      await startNetwork(hosted, policy, signal, restored === undefined);
-      if (restored === undefined && directory !== undefined) persistNetwork(hosted, directory);
-      saveNetwork(hosted);
+      await startNetwork(hosted, policy, signal);
       return hosted;
     } catch (error) {
-      await hosted?.close();
-      if (restored === undefined) directory?.remove();
+      await hosted.close();
       throw error;
     }
   });
@@ -112,17 +94,14 @@ function slicingOptions(memory: MemoryAccount, signal: AbortSignal): TimeSlicing
 }
 
 interface RequestedNetwork {
-  /** The requested scenario. For a restored network, the topology is replaced by the saved links. */
   readonly scenario: Scenario;
-  readonly directory: NetworkDirectory | undefined;
-  readonly initialFaults: readonly LinkFault[];
   readonly memory: MemoryAccount;
 }
 
 async function openHostedNetwork(
   networks: NetworkRegistry,
   request: CreateNetworkRequest,
-  { scenario: requested, directory, initialFaults, memory }: RequestedNetwork,
+  { scenario: requested, memory }: RequestedNetwork,
   call: CallContext,
 ): Promise<HostedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
@@ -134,8 +113,6 @@ async function openHostedNetwork(
     loop: memory.loop,
     audit,
     hasPrivateNodes,
-    dataDirectory: directory?.nodes,
-    initialFaults,
   };
   const network = await openNetwork(scenario, options).catch((error: unknown) => {
     remove();
@@ -153,30 +130,16 @@ async function openHostedNetwork(
   return hosted;
 }
 
-/**
- * Adds the requested nodes that are not in the topology. For a new network, also schedules the timeline and workload.
- */
-async function startNetwork(
-  hosted: HostedNetwork,
-  policy: ProgramPolicy,
-  signal: AbortSignal,
-  isNew: boolean,
-): Promise<void> {
+/** Adds the requested nodes that are not in the topology, and schedules the timeline and workload. */
+async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal: AbortSignal): Promise<void> {
   const { network, commands, request } = hosted;
   signal.throwIfAborted();
-  await addUnlinkedNodes(hosted, request as CreateNetworkRequest, policy, isNew);
+  await addUnlinkedNodes(hosted, request as CreateNetworkRequest, policy);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  if (!isNew) return;
   const { engine, nodes, timeline, warmUp } = network.scenario;
   hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
   await runInTimeSlices(network.startScheduleIncrementally(warmUp), { signal, loop: hosted.memory.loop });
-}
-
-/** Creates the directory in which a new network is persisted. Returns undefined if the network is not persistent. */
-function createDirectory({ dataDirectory }: NetworkRegistry, { name, engine }: Scenario): NetworkDirectory | undefined {
-  if (dataDirectory === undefined) return undefined;
-  return engine === 'local' || engine === 'processes' ? NetworkDirectory.create(dataDirectory, name) : undefined;
 }
 
 /** Creates a network, or returns the existing one if `open_existing` is set. Throws the errors of `createNetwork`. */
@@ -223,29 +186,14 @@ async function findExisting(
   );
 }
 
-/**
- * Returns the warnings for a CreateNetwork response. One warning is given if `open_existing` created an empty network,
- * which suggests a misspelled name. Another is given if the network or its messages will not survive a server restart.
- */
+/** Returns a warning if `open_existing` created an empty network, which suggests a misspelled name. */
 export function describeCreationWarnings(
   { openExisting }: CreateNetworkRequest,
-  { name, directory, hasStorage, engine }: HostedNetwork,
+  { name, engine }: HostedNetwork,
   existed: boolean,
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
-  const empty = isEmpty ? [`network "${name}" did not exist, so an empty network was created`] : [];
-  // An emulated network uses storage only to simulate disk faults, so storage does not imply persistence there.
-  const expectsPersistence = openExisting || (hasStorage && !engine.time.isVirtual);
-  if (!expectsPersistence || hasStorage === (directory !== undefined)) return empty;
-  if (directory !== undefined)
-    return [
-      ...empty,
-      'the network will be restored when the server restarts, but its messages will be lost; open it with "storage" to keep them',
-    ];
-  return [
-    ...empty,
-    'this network and its data will be lost when the server stops; to keep them, use the "local" or "processes" engine on a server started with --data DIR',
-  ];
+  return isEmpty ? [`network "${name}" did not exist, so an empty network was created`] : [];
 }
 
 /** Writes the custom strategies in a request to local files, if there are any. The code for this is loaded lazily. */
@@ -472,19 +420,14 @@ function scenarioNodesFor(
   });
 }
 
-/**
- * Adds the requested nodes that are not in the topology. If `isNew` is false, the network is being restored, and
- * `restoreNetwork` adds their links later.
- */
+/** Adds the requested nodes that are not in the topology. */
 async function addUnlinkedNodes(
   hosted: HostedNetwork,
   { nodes }: CreateNetworkRequest,
   policy: ProgramPolicy,
-  isNew: boolean,
 ): Promise<void> {
   const extras = nodes.filter(({ name }) => name === '' || hosted.engine.find(name) === undefined);
-  const added = isNew ? extras : extras.map((node) => ({ ...node, neighbors: [] }));
-  if (added.length > 0) await addNodes(hosted, added, policy);
+  if (extras.length > 0) await addNodes(hosted, extras, policy);
 }
 
 /** Throws INVALID_SETTING if the number of nodes exceeds the engine's limit. */

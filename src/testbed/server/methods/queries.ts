@@ -101,8 +101,8 @@ export const listRumors: NetworkHandler<'listRumors'> = ({ engine, name, network
  * Returns one page of nodes with details of how a rumor reached each of them. Throws INVALID_REQUEST if the rumor is
  * unknown or the page size or token is invalid.
  */
-export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network, epochs }, request) => {
-  const rumor = network.recorder.deliveryTable.get(epochs.resolve(request), request.id);
+export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network, latestOrigins }, request) => {
+  const rumor = network.recorder.deliveryTable.get(latestOrigins.resolve(request), request.id);
   const listKey = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
   const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request, NODE_PAGE_LIMITS), listKey);
   const [hops, earliest] = [rumor.hops(), network.earliestArrivals(rumor)];

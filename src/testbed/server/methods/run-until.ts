@@ -132,7 +132,7 @@ function convergedCondition({ engine, network }: HostedNetwork): WaitCondition {
 
 /** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
 function vectorCondition(
-  { engine, random, epochs }: HostedNetwork,
+  { engine, random, latestOrigins }: HostedNetwork,
   { nodes, versionVector }: api.DeliveredCondition,
 ): WaitCondition {
   const invalid = versionVector.find(({ origin, lastId }) => origin === '' || lastId === 0);
@@ -144,7 +144,7 @@ function vectorCondition(
   const holdsAt = (index: number): boolean => {
     const node = selected?.[index] ?? index;
     if (selected === undefined && engine.state(node) !== 'up') return true;
-    return versionVector.every((each) => engine.nextId(node, epochs.resolve(each)) > each.lastId);
+    return versionVector.every((each) => engine.nextId(node, latestOrigins.resolve(each)) > each.lastId);
   };
   return { holds: createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
@@ -235,7 +235,7 @@ function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
 
 function explainRumor(hosted: HostedNetwork, rumor: api.RumorAtNode): api.ExplainResponse {
   const { id, node: name } = rumor;
-  const origin = hosted.epochs.resolve(rumor);
+  const origin = hosted.latestOrigins.resolve(rumor);
   const { engine, network } = hosted;
   const node = resolveNodeIndex(engine, name);
   if (origin === '' || id === 0)
