@@ -783,8 +783,7 @@ type NodeMessage struct {
 	// The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
 	//
 	// In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-	// Outside a cluster, the field is set only if the node belongs to a NetworkService network. It is then a shorter
-	// decimal number that increases when the origin loses its state and reuses IDs.
+	// Outside a cluster, the field is not set.
 	Epoch         *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -163,10 +163,11 @@ type NodeServiceClient interface {
 	//
 	// Errors:
 	//
-	// - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
-	// - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-	// - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+	//     A network server also returns this error, without metadata, for a resume token from a different network.
+	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
 	// Adds a configured peer to the node.
 	//
@@ -774,10 +775,11 @@ type NodeServiceServer interface {
 	//
 	// Errors:
 	//
-	// - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
-	// - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
-	// - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
-	// - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+	//   - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+	//     A network server also returns this error, without metadata, for a resume token from a different network.
+	//   - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
+	//   - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
 	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
 	// Adds a configured peer to the node.
 	//

@@ -771,8 +771,7 @@ export interface NodeMessage {
    * The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
    *
    * In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-   * Outside a cluster, the field is set only if the node belongs to a NetworkService network. It is then a shorter
-   * decimal number that increases when the origin loses its state and reuses IDs.
+   * Outside a cluster, the field is not set.
    */
   epoch?: string | undefined;
 }
@@ -11605,6 +11604,7 @@ export const NodeServiceDefinition = {
      *
      * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
      * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+     *   A network server also returns this error, without metadata, for a resume token from a different network.
      * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
      * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
      */
@@ -12093,6 +12093,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   *   A network server also returns this error, without metadata, for a resume token from a different network.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */
@@ -12477,6 +12478,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   *   A network server also returns this error, without metadata, for a resume token from a different network.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    */

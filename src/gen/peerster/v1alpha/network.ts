@@ -52,7 +52,6 @@ export const protobufFileName = "peerster/v1alpha/network.proto";
  * - NOT_FOUND (UNKNOWN_NODE): A node does not exist or has been removed, or a pattern matches no nodes.
  * - FAILED_PRECONDITION (INVALID_STATE): The network is still being created.
  * - FAILED_PRECONDITION (PROGRAM_FAILED): An external program failed to build, start or execute a command.
- * - FAILED_PRECONDITION (DISK_FAILED): The change was applied, but the server could not save it to its data directory.
  * - RESOURCE_EXHAUSTED (MEMORY_BUDGET_EXCEEDED): The request does not fit in the memory budget that all networks of the
  *   server share, or the server stopped the network because it outgrew the budget.
  * - UNIMPLEMENTED (UNSUPPORTED): The network's engine does not support the operation.

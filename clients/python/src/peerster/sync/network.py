@@ -264,8 +264,8 @@ class Network:
         is set must match the value that it was created with. Without ``topology``, ``join`` or ``file``, a new
         network is empty.
 
-        The network exists until ``delete`` is called. If the server runs with ``--data``, networks that use real
-        sockets survive a server restart. The server's ``notes`` are issued as Python warnings.
+        The network exists until ``delete`` is called or the server stops.
+        The server's ``notes`` are issued as Python warnings.
 
         Args:
             address: ``host:port`` of the server.

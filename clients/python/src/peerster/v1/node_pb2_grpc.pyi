@@ -156,6 +156,7 @@ class NodeServiceStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+      A network server also returns this error, without metadata, for a resume token from a different network.
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
@@ -564,6 +565,7 @@ class NodeServiceAsyncStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+      A network server also returns this error, without metadata, for a resume token from a different network.
     - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
     """
@@ -982,6 +984,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
 
         - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
         - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+          A network server also returns this error, without metadata, for a resume token from a different network.
         - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
         - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
         """

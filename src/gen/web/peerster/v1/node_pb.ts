@@ -189,8 +189,7 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
    * The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
    *
    * In a cluster, a node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
-   * Outside a cluster, the field is set only if the node belongs to a NetworkService network. It is then a shorter
-   * decimal number that increases when the origin loses its state and reuses IDs.
+   * Outside a cluster, the field is not set.
    *
    * @generated from field: optional string epoch = 11;
    */
@@ -3780,6 +3779,7 @@ export const NodeService: GenService<{
    *
    * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
    * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   *   A network server also returns this error, without metadata, for a resume token from a different network.
    * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    * - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is not in a cluster.
    *
