@@ -92,7 +92,7 @@ describe('peerster', () => {
     ['send', ['ADDRESS', 'NODE', 'NETWORK', 'TLS', 'TOKEN_FILE']],
     ['decode', []],
     ['network up', []],
-    ['network serve', expect.arrayContaining(['NETWORK_SERVE_PORT', 'NETWORK_SERVE_DATA'])],
+    ['network serve', expect.arrayContaining(['NETWORK_SERVE_PORT', 'NETWORK_SERVE_TOKEN_FILE'])],
   ])('"help %s" lists environment variables only for connection and deployment options', async (name, variables) => {
     const { io } = await run('help', ...name.split(' '));
     expect([...io.stdout.matchAll(/\[PEERSTER_(\w+)/g)].map(([, variable]) => variable)).toEqual(variables);
