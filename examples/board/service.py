@@ -1,8 +1,15 @@
 """Records every delivery in a cluster exactly once, even if this program or the nodes are killed.
 
+Start two nodes and the service, each in its own terminal:
+
     peerster node -name=n1 -UIPort=10001 -gossipAddr=127.0.0.1:5001 -data=n1 -cluster=board
     peerster node -name=n2 -UIPort=10002 -gossipAddr=127.0.0.1:5002 -data=n2 -cluster=board -join=127.0.0.1:5001
     python examples/board/service.py board.db 127.0.0.1:10001 127.0.0.1:10002
+
+Then publish a message and list the recorded deliveries:
+
+    peerster send --address 10001 hello
+    sqlite3 board.db 'SELECT * FROM deliveries'
 
 Each delivery and its resume token are written in one transaction, so a restarted program continues after the last
 delivery that it recorded. The nodes need data directories, which keep the resume tokens valid across restarts.
@@ -47,4 +54,6 @@ async def main(path: str, *addresses: str) -> None:
 
 
 if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit("usage: service.py DATABASE ADDRESS...")
     asyncio.run(main(*sys.argv[1:]))
