@@ -218,6 +218,13 @@ test('network commands reject empty selections, unknown names and invalid values
   expect(await refused(networks.runUntil({ condition: { $case: 'delivered', value: {} } }))).toContain(
     'delivered.version_vector must have at least one entry',
   );
+  // The first entry never holds, so the wait itself would not look at the second entry.
+  const versionVector = [
+    { origin: 'n1', lastId: 1_000 },
+    { origin: 'n2', epoch: '1', lastId: 1 },
+  ];
+  const condition = { $case: 'delivered' as const, value: { versionVector } };
+  expect(await refused(networks.runUntil({ condition, timeout: { seconds: 1n } }))).toContain('invalid epoch "1"');
   expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
     'the "rumor" condition requires an origin and an ID of at least 1',
   );

@@ -5,7 +5,7 @@ import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { scheduleBeforeDeadline } from '../../../api/call-context.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
-import { formatOrigin, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
+import { formatOrigin, originOf, splitOrigin, validateEpoch } from '../../../core/protocol/epoch.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -140,6 +140,7 @@ function vectorCondition(
     throw invalidRequest(
       'delivered.version_vector must have at least one entry, and each entry requires an origin and a last_id of at least 1',
     );
+  for (const { epoch = '' } of versionVector) validateEpoch(epoch);
   const selected = nodes === undefined ? undefined : selectNodes(engine, nodes, random);
   const holdsAt = (index: number): boolean => {
     const node = selected?.[index] ?? index;
