@@ -74,8 +74,8 @@ describe('terminal output', () => {
   test('terminalScreen enters the alternate screen, and prints the last frame after leaving it', () => {
     const written: string[] = [];
     const screen = terminalScreen({ columns: 80, rows: 24, write: (text) => written.push(text) });
-    screen.show([plain('first')], 0);
-    screen.show([plain('last')], 0);
+    screen.show([plain('first')]);
+    screen.show([plain('last')]);
     screen.close();
     expect(written[0]).toBe(ENTER_ALTERNATE_SCREEN);
     expect(written.at(-1)).toBe(`${LEAVE_ALTERNATE_SCREEN}last\n`);
@@ -85,9 +85,9 @@ describe('terminal output', () => {
     const written: string[] = [];
     const terminal = { columns: 80, rows: 24, write: (text: string) => written.push(text) };
     const screen = terminalScreen(terminal);
-    screen.show([plain('same')], 0);
+    screen.show([plain('same')]);
     terminal.columns = 100;
-    screen.show([plain('same')], 0);
+    screen.show([plain('same')]);
     expect(written.at(-1)).toBe('\u001b[2J\u001b[1;1Hsame\u001b[K');
   });
 });

@@ -1,7 +1,7 @@
 // The live delivery board, a table that shows which nodes have received which rumors.
 //
 // `DeliveryBoard` stores the state, and `drawBoard` lays it out as a `Frame` of styled text. Frames contain no escape
-// codes; display.ts and recording.ts render them for a terminal or as SVG.
+// codes; display.ts renders them for a terminal.
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { formatSeconds } from '../../checker/format.js';
 import { alignLeft, displayWidth, truncate } from './width.js';

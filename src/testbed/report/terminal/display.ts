@@ -27,10 +27,9 @@ export interface Display {
 }
 
 /** A destination for frames, such as a terminal. */
-export interface Screen {
+interface Screen {
   size(): ScreenSize;
-  /** Displays a frame. `at` is the time since the display started, in milliseconds. */
-  show(frame: Frame, at: number): void;
+  show(frame: Frame): void;
   close(): void;
 }
 
@@ -40,10 +39,7 @@ const FRAME_INTERVAL_MS = 100;
 export function liveDisplay(board: DeliveryBoard, clock: () => number, screen: Screen, title: string): Display {
   let captions: BoardCaptions = { title, explanation: '', sides: undefined, footer: [] };
   const change = (changed: Partial<BoardCaptions>): void => void (captions = { ...captions, ...changed });
-  const show = (): void => {
-    const now = clock();
-    screen.show(drawBoard(board, captions, now, screen.size()), now);
-  };
+  const show = (): void => screen.show(drawBoard(board, captions, clock(), screen.size()));
   const timer = setInterval(show, FRAME_INTERVAL_MS);
   return {
     explain: (explanation) => change({ explanation }),
