@@ -55,10 +55,10 @@ export function addNodes(
     hosted.memory.reserve(estimates);
     for (const [at, node] of requests.entries()) {
       await pace();
-      nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
-      const value = { ...node, name: names[at] as string, neighbors: [] };
-      if (value.program !== undefined) hosted.commands.omit(`the program of ${value.name}`);
-      hosted.commands.add({ $case: 'add', value: { ...value, program: undefined } });
+      const name = names[at] as string;
+      nodes.push(await engine.add(readScenarioNode(node, name, programs[at])));
+      if (node.program !== undefined) hosted.commands.omit(`the program of ${name}`);
+      hosted.commands.add({ $case: 'add', value: { ...node, name, neighbors: [], program: undefined } });
     }
     for (const [at, { neighbors }] of requests.entries()) {
       for (const neighbor of neighbors) {

@@ -62,7 +62,7 @@ import { addNodes, readScenarioNode } from './commands.js';
  * @throws PeersterError with the code NAME_IN_USE, INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED,
  *   MISSING_SCOPE or MEMORY_BUDGET_EXCEEDED.
  */
-export function createNetwork(
+function createNetwork(
   networks: NetworkRegistry,
   request: CreateNetworkRequest,
   call: CallContext,
