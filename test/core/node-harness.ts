@@ -222,9 +222,3 @@ export function coinsOf(node: NodeHarness): readonly string[] {
 export function dropsOf(node: NodeHarness): readonly string[] {
   return node.takeEvents('dropped').map(({ reason }) => reason);
 }
-
-/** Publishes messages in one event-loop iteration and returns the rumors that the node sends. */
-export function publishRumors(node: NodeHarness, ...texts: readonly string[]): Rumor[] {
-  node.clear().publish(...texts);
-  return node.takeRumors().map((sent) => sent.rumor);
-}
