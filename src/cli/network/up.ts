@@ -44,9 +44,7 @@ const NO_DELAY = { min: 0, max: 0 };
 /** Speed of an emulated network during the demo, as a multiple of real time. */
 const DEMO_SPEED = { watched: 1, once: 20 };
 
-/**
- * Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once is set.
- */
+/** Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once is set. */
 export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
   const programs = applyAndPrintRecipes(resolveProgramAssignments(given), io);
   const attached = readAttachedNodes(given, programs);

@@ -71,6 +71,7 @@ export class ResumeTokenGuard {
     this.knownLogs.add(currentLog);
     if (path !== WATCH_RUMORS || !isLogReset(response)) return;
     const requestedLog = decodeIncarnationHash(WatchRumorsRequest.decode(request).resumeToken);
+    // A reset within the same incarnation means that an emulated network with the same seed returned the token.
     if (requestedLog === currentLog || !this.knownLogs.has(requestedLog)) throw foreignTokenError();
   }
 }

@@ -367,7 +367,9 @@ export class BlockStore {
     queueMicrotask(() => this.callbacks.onFailure(error));
   }
 
-  /** Writes the used slots below `end` to the file. `end` may exceed the number of used slots. Rejects with DISK_FAILED. */
+  /**
+   * Writes the used slots below `end` to the file. `end` may exceed the number of used slots. Rejects with DISK_FAILED.
+   */
   private async saveSlots(end: number): Promise<void> {
     while (this.savedSlots < Math.min(end, this.slots) && !this.isClosed)
       await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));

@@ -112,6 +112,7 @@ export class FileStore implements FileHost, FileControl {
 
   async delete(metahash: string, name: string | undefined): Promise<void> {
     this.command((files) => files.delete(metahash, name));
+    // Free the blocks even if the list cannot be saved, because the disk may be full.
     await Promise.all([this.list.save(), this.collectGarbage()]);
   }
 

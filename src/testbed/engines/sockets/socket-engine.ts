@@ -738,7 +738,7 @@ async function pollSockets(): Promise<void> {
 const REMOVE_OPTIONS = { recursive: true, force: true, maxRetries: 5 };
 
 /**
- * Manages the data directories, private keys and API token of a network's nodes. Only the current user can read the
+ * Manages the data directories, cluster key and API token of a network's nodes. Only the current user can read the
  * temporary directory.
  */
 class NodeDirectories {
