@@ -297,6 +297,8 @@ export class BlockStore {
   private async compact(used: readonly number[]): Promise<void> {
     const { blocks, journal } = this.volume;
     await Promise.allSettled([...this.operations, ...Array.from(this.pages.values(), ({ loading }) => loading)]);
+    // If the last compaction failed, its old journal may still refer to the slots that this one frees.
+    await journal?.syncReplacement();
     // Release the end of the file first, because the remaining steps need some space on a full disk.
     const end = (used.at(-1) ?? -1) + 1;
     await this.saveSlots(end);
@@ -305,9 +307,9 @@ export class BlockStore {
     const newSlotOf = (slot: number): number => targets.get(slot) ?? slot;
     if (journal !== undefined) await this.file.sync();
     await journal?.replace(blocks, used.length, newSlotOf);
-    if (targets.size === 0) return;
-    blocks.remap(newSlotOf);
-    await this.truncate(used.length);
+    if (targets.size > 0) blocks.remap(newSlotOf);
+    await journal?.syncReplacement();
+    if (targets.size > 0) await this.truncate(used.length);
   }
 
   /** Copies the blocks after the first `used.length` slots into the free slots. Returns the new slots by old slot. */

@@ -92,6 +92,12 @@ export const TEMPORARY_SUFFIX = '.new';
 
 /** Replaces the contents of a file, so that either the old or the new contents survive a power failure. */
 export async function replaceDurably(path: string, bytes: Uint8Array): Promise<void> {
+  await rename(await writeReplacement(path, bytes), path);
+  await syncDirectory(dirname(path));
+}
+
+/** Writes and syncs the new contents of a file under a temporary name. Returns the temporary path. */
+export async function writeReplacement(path: string, bytes: Uint8Array): Promise<string> {
   const temporary = path + TEMPORARY_SUFFIX;
   const handle = await open(temporary, 'w', 0o600);
   try {
@@ -103,8 +109,7 @@ export async function replaceDurably(path: string, bytes: Uint8Array): Promise<v
   } finally {
     await handle.close();
   }
-  await rename(temporary, path);
-  await syncDirectory(dirname(path));
+  return temporary;
 }
 
 /** Syncs the entries of a directory. Does nothing on Windows, which neither supports nor requires this. */

@@ -4,14 +4,15 @@
 // persistent volume also has a journal, from which the index is rebuilt after a restart. A temporary volume has no
 // journal and disappears with its process.
 import { closeSync, constants, fstatSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { openAndLockFile } from '../open-locked.js';
-import { OpenFile, replaceDurably, writeFullySync } from './open-file.js';
+import { OpenFile, syncDirectory, writeFullySync, writeReplacement } from './open-file.js';
 import { sha256 } from './sha256.js';
 
 /** The open file and the index that back a block store. */
@@ -169,6 +170,8 @@ class Journal {
    * save overwrites it.
    */
   private savedBytes: number;
+  /** False while a power failure could undo the last call to `replace`. */
+  private isReplacementSynced = true;
 
   /** Opens or creates the journal file. File system errors propagate to the caller. */
   constructor(private readonly path: string) {
@@ -198,7 +201,10 @@ class Journal {
     this.unsaved = [];
   }
 
-  /** Atomically replaces all records. `newSlotOf` must map the slots of `blocks` onto 0 to `count - 1`. */
+  /**
+   * Atomically replaces all records, or rejects and keeps the old records. A power failure can bring back the old
+   * records until `syncReplacement` succeeds. `newSlotOf` must map the slots of `blocks` onto 0 to `count - 1`.
+   */
   async replace(blocks: BlockIndex, count: number, newSlotOf: (slot: number) => number): Promise<void> {
     const records = Buffer.alloc(count * RECORD_BYTES);
     blocks.forEach((hash, { slot, bytes }) => {
@@ -207,15 +213,30 @@ class Journal {
       records.writeUInt16BE(bytes, at + 4);
       records.set(hash, at + 6);
     });
-    await replaceDurably(this.path, records);
-    const fd = openSync(this.path, constants.O_RDWR);
+    const temporary = await writeReplacement(this.path, records);
+    // Nothing may fail after the rename, because later records would be appended to the unlinked file.
+    const fd = openSync(temporary, constants.O_RDWR);
+    try {
+      await rename(temporary, this.path);
+    } catch (error) {
+      closeSync(fd);
+      throw error;
+    }
+    this.isReplacementSynced = false;
     this.close();
     [this.fd, this.file, this.savedBytes, this.unsaved] = [fd, new OpenFile(fd), records.length, []];
   }
 
+  /** Makes the last call to `replace` survive a power failure. If this method rejects, the next call retries. */
+  async syncReplacement(): Promise<void> {
+    if (!this.isReplacementSynced) await syncDirectory(dirname(this.path));
+    this.isReplacementSynced = true;
+  }
+
   /** Syncs the written records to disk, so that they survive a power failure. */
-  sync(): Promise<void> {
-    return this.file.sync();
+  async sync(): Promise<void> {
+    await this.file.sync();
+    await this.syncReplacement();
   }
 
   close(): void {
