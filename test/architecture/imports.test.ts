@@ -13,7 +13,8 @@ import { type Edge, importsOf, pythonImportsIn, ROOT, sourcesIn } from './source
 type Layers = readonly (readonly string[])[];
 
 const LAYERS: Layers = [
-  ['src/version.ts'],
+  // The field table is plain data, unlike the rest of src/gen, which needs the protobuf libraries.
+  ['src/version.ts', 'src/gen/gossip-schema.ts'],
   ['src/core/'],
   ['src/wire/'],
   ['src/node/'],

@@ -2,10 +2,10 @@
 // produces, regardless of which scripted check is running.
 
 import { LIMITS } from '../../core/protocol/limits.js';
+import { GOSSIP_SCHEMA } from '../../gen/gossip-schema.js';
 import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
-import { GOSSIP_SCHEMA } from '../../wire/explain-schema.js';
 import type { Requirement } from './requirement.js';
 
 const ADDRESS = String.raw`\d+\.\d+\.\d+\.\d+:\d+`;

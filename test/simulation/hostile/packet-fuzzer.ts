@@ -13,8 +13,9 @@ import {
 } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
+import { GOSSIP_SCHEMA } from '../../../src/gen/gossip-schema.js';
 import { decode, encode } from '../../../src/wire/codec.js';
-import { GOSSIP_SCHEMA, isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
+import { isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
 import { type Fragment, splitPacket } from '../../../src/wire/fragments.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import {

@@ -1,5 +1,5 @@
+import type { GOSSIP_SCHEMA } from '../../../gen/gossip-schema.js';
 import type { ExplainedField } from '../../../wire/explain.js';
-import type { GOSSIP_SCHEMA } from '../../../wire/explain-schema.js';
 
 /** Returns every message that is nested in the fields, at any depth. */
 export function nestedMessages(
