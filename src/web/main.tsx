@@ -2,8 +2,8 @@
 // playground/main.tsx.
 
 import { render } from 'preact';
-import { createHttpApi } from './api/http-api.js';
 import { App } from './app.js';
+import { createHttpApi } from './http-api.js';
 import { trackBrowserState } from './route.js';
 import { installTextEscaping } from './ui/text.js';
 

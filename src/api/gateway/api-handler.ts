@@ -30,8 +30,8 @@ import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
+import { type CallHandler, type HttpHandler, rejectRequest } from '../server/http-handler.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
-import { type CallHandler, type HttpHandler, rejectRequest } from './http-handler.js';
 import { API_REGISTRY, parseJsonRequest } from './json.js';
 
 /** Response headers that stop reverse proxies from buffering the messages of a stream. */

@@ -14,9 +14,9 @@ import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
 import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
 import type { RpcMethod } from '../rpc-method.js';
 import { openPort } from '../server/bind.js';
+import { type HttpHandler, rejectRequest } from '../server/http-handler.js';
 import { KEEPALIVE_INTERVAL_MS, type ListeningServer, SHUTDOWN_GRACE_MS } from '../server/listen.js';
 import { SharedPort } from '../server/shared-port.js';
-import { type HttpHandler, rejectRequest } from './http-handler.js';
 
 interface WebOptions {
   /** Path of the web UI's HTML file. */

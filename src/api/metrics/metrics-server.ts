@@ -8,9 +8,9 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
-import type { HttpHandler } from '../gateway/http-handler.js';
 import { describeBindError, openPort } from '../server/bind.js';
 import { ConnectionLimit } from '../server/connection-limit.js';
+import type { HttpHandler } from '../server/http-handler.js';
 
 /** Health checks of a process. Each check returns a description of the problem, or undefined if the check passes. */
 export interface HealthChecks {

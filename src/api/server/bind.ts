@@ -5,7 +5,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { isLoopback } from '../../node/udp/addresses/address.js';
-import type { AccessOptions } from '../access/port-access.js';
+import type { AccessOptions } from './port-access.js';
 
 export interface BindOptions extends AccessOptions {
   /** An IP address of this machine, or `localhost`. */

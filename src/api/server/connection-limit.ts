@@ -12,8 +12,8 @@ import type { Socket, Server as TcpServer } from 'node:net';
 import { limitError, type PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { rejectRequest } from '../gateway/http-handler.js';
 import { interceptStreams, rejectStream } from './grpc-streams.js';
+import { rejectRequest } from './http-handler.js';
 
 type Connection = Socket | Http2Session;
 

@@ -17,7 +17,6 @@ import { type ErrorCode, invalidSetting } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { processMemory } from '../../node/process-memory.js';
-import type { PortAccess } from '../access/port-access.js';
 import { DEADLINE_METADATA_KEY } from '../call-context.js';
 import {
   type CallObserver,
@@ -31,6 +30,7 @@ import { closedError } from '../status.js';
 import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
 import { ConnectionLimit } from './connection-limit.js';
+import type { PortAccess } from './port-access.js';
 import type { SharedPort } from './shared-port.js';
 
 interface ListenOptions extends BindOptions, InstrumentationOptions {
@@ -183,7 +183,7 @@ function observeRejections(
 /** Loads the access control code, but only if TLS or tokens are configured. */
 async function openAccess(options: ListenOptions): Promise<PortAccess | undefined> {
   if (options.tls === undefined && options.tokenFile === undefined) return undefined;
-  const { openPortAccess } = await import('../access/port-access.js');
+  const { openPortAccess } = await import('./port-access.js');
   return openPortAccess(options);
 }
 

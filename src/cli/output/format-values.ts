@@ -1,7 +1,7 @@
 // Formatting helpers and the progress line that commands share. Tables are in table.ts.
 
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
-import type { PortAccess } from '../../api/access/port-access.js';
+import type { PortAccess } from '../../api/server/port-access.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
 import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
 import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';

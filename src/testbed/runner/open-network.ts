@@ -15,7 +15,7 @@ import { MembershipMonitor } from '../recording/membership-monitor.js';
 import { checkMembership } from '../scenario/checks/membership.js';
 import { checkAttachedScenario, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
-import { PerLinkBehavior } from '../scenario/links/per-link-behavior.js';
+import { PerLinkBehavior } from '../scenario/faults/per-link-behavior.js';
 import { planScenario } from '../scenario/plan-scenario.js';
 import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
 import { applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';

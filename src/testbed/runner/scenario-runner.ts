@@ -21,7 +21,7 @@ import { HistoryRecorder } from '../recording/run-history.js';
 import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
-import { minimumPerLinkDelay } from '../scenario/links/per-link-behavior.js';
+import { minimumPerLinkDelay } from '../scenario/faults/per-link-behavior.js';
 import { isFullyConnected, isSelfOrganizing } from '../scenario/membership.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import { courseOfNetwork } from '../scenario/programs/external-program.js';

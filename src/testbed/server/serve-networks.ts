@@ -1,11 +1,11 @@
 // The entry point of the network server (`peerster network serve`). Serves the API, the web UI and metrics.
 
 import { setMaxListeners } from 'node:events';
-import type { PortAccess } from '../../api/access/port-access.js';
 import { serveWeb } from '../../api/gateway/web-server.js';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import type { BindOptions, PortLabels } from '../../api/server/bind.js';
 import { type GrpcServer, type ListeningServer, listen } from '../../api/server/listen.js';
+import type { PortAccess } from '../../api/server/port-access.js';
 import { createReflectionMethods } from '../../api/server/reflection.js';
 import type { InternalErrorHandler } from '../../api/status.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';

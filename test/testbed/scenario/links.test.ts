@@ -5,10 +5,10 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import { type Fault, faultDefinition, loss } from '../../../src/testbed/scenario/faults/fault.js';
+import { faultsOfLink, PerLinkBehavior } from '../../../src/testbed/scenario/faults/per-link-behavior.js';
 import { DatagramIdentity, LinkRandom, threefry } from '../../../src/testbed/scenario/links/link-random.js';
 import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { PairTable } from '../../../src/testbed/scenario/links/pair-table.js';
-import { faultsOfLink, PerLinkBehavior } from '../../../src/testbed/scenario/links/per-link-behavior.js';
 import { EXPONENTIAL_QUANTILES, exp, ln, NORMAL_QUANTILES } from '../../../src/testbed/scenario/links/quantiles.js';
 
 /** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */

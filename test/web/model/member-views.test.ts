@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import { MemberChangeReason as Reason } from '../../../src/gen/web/peerster/v1/node_pb.js';
 import { describeAgreement, measureAgreement } from '../../../src/web/network/cluster/agreement.js';
-import { placeClusterNodes } from '../../../src/web/network/cluster/cluster-layout.js';
 import { describeEvent, listEvents } from '../../../src/web/network/event-list.js';
+import { placeClusterNodes } from '../../../src/web/network/graph/cluster-layout.js';
 import { LINK_LENGTH } from '../../../src/web/network/graph/force-layout.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 

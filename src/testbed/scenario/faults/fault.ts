@@ -21,7 +21,7 @@ import { type DatagramCorruptor, DROP, type LinkRule, PASS, roundToMicroseconds 
 import { PairTable } from '../links/pair-table.js';
 import { EXPONENTIAL_QUANTILES, NORMAL_QUANTILES, quantileAt } from '../links/quantiles.js';
 import { bandwidth, RateLimitedQueue } from '../links/rate-limited-queue.js';
-import { writeDuration, writeDurationRange, writeFraction } from '../yaml/write/values.js';
+import { writeDuration, writeDurationRange, writeFraction } from '../write-values.js';
 import type { LinkSelector } from './link-selector.js';
 
 /** The definition of a numeric parameter of a fault. */

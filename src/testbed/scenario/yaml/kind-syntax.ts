@@ -12,6 +12,7 @@ import {
   MAX_VALUE_BY_UNIT,
   type ValueTypeByUnit,
 } from '../kinds.js';
+import { writeDuration, writeDurationRange, writeFraction, writeList, writeRange, writeSize } from '../write-values.js';
 import { nodeName, nodeNames, nodeSettings, pairOfNames, writeSettings } from './parts/names.js';
 import { strategy } from './parts/strategy.js';
 import { checked, type Field, listOf, record, transform, withShorthand } from './shape/compounds.js';
@@ -19,7 +20,6 @@ import { choice, integer, literal, number, text } from './shape/scalars.js';
 import type { YamlSchema } from './shape/shape.js';
 import { bytes, duration, durationRange, fraction, linkDelay, numberRange } from './shape/units.js';
 import { variant } from './shape/variant.js';
-import { writeDuration, writeDurationRange, writeFraction, writeList, writeRange, writeSize } from './write/values.js';
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
 const MAX_COUNT = 1_000_000;

@@ -2,11 +2,11 @@
 // changed, animates the layout and draws the scene. It also performs hit testing.
 
 import { signal } from '@preact/signals';
-import { MAX_CIRCLE_NODES, placeClusterNodes } from '../cluster/cluster-layout.js';
 import { findCutLinks } from '../command-results.js';
 import { faultyLinks, linkKey, parseLinkKey, type TopologySnapshot } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import { Camera, type Point } from './camera.js';
+import { MAX_CIRCLE_NODES, placeClusterNodes } from './cluster-layout.js';
 import { toLayoutGraph } from './force-layout.js';
 import { AnimatedLayout } from './layout.js';
 import { type LinkStyle, readTheme, Scene, type Theme } from './scene.js';

@@ -9,13 +9,13 @@ import { EmptyState, ErrorState, LoadingState } from '../../ui/components.js';
 import { IconButton } from '../../ui/controls.js';
 import { useAnimationFrame } from '../../ui/hooks.js';
 import { asSentence } from '../../ui/text.js';
-import { MemberMarks } from '../cluster/member-marks.js';
 import { parseLinkKey } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
 import { Gestures } from './gestures.js';
 import { type GraphClickHandlers, GraphOverlay } from './graph-overlay.js';
 import { GraphRenderer } from './graph-renderer.js';
+import { MemberMarks } from './member-marks.js';
 import { nodeSize } from './scene.js';
 
 /** Pan distance in pixels and zoom factor for one press of a key or button. */

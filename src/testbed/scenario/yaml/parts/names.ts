@@ -11,11 +11,11 @@ import {
 } from '../../../../core/protocol/settings.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../courses/years.js';
 import type { NodePatterns } from '../../node-patterns.js';
+import { writeDuration } from '../../write-values.js';
 import { checked, type Field, keyOf, listOf, record, tuple } from '../shape/compounds.js';
 import { invalidValueMessage, scalar, sourceText } from '../shape/scalars.js';
 import { settingValue } from '../shape/setting-value.js';
 import type { YamlSchema } from '../shape/shape.js';
-import { writeDuration } from '../write/values.js';
 
 const MAX_NAME_LENGTH = 200;
 

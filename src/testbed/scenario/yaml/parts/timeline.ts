@@ -35,6 +35,7 @@ import {
 import type { NodePatterns } from '../../node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../timeline/timeline-entry.js';
 import { parseChurnTrace, parsePositionTrace } from '../../traces.js';
+import { mapDefined, writeDuration, writeDurationRange, writeList } from '../../write-values.js';
 import {
   outOfRangeMessage,
   schemaForField,
@@ -49,7 +50,6 @@ import { literal, referencedFile, scalar, text } from '../shape/scalars.js';
 import type { YamlSchema } from '../shape/shape.js';
 import { duration, linkDelayRange } from '../shape/units.js';
 import { type VariantKind, variant, variantKinds } from '../shape/variant.js';
-import { mapDefined, writeDuration, writeDurationRange, writeList } from '../write/values.js';
 import { readYamlSnippet } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 

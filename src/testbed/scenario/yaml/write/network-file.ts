@@ -11,10 +11,10 @@ import type { ScenarioNode } from '../../scenario-node.js';
 import type { TimelineEntry } from '../../timeline/timeline-entry.js';
 import { runToCompletion } from '../../topology/incremental.js';
 import type { Workload } from '../../workload.js';
+import { mapDefined, omitDefault, writeDuration, writeList, writeNodes, writeRange } from '../../write-values.js';
 import { writeFields } from '../kind-syntax.js';
 import { writeSettings } from '../parts/names.js';
 import { writeAssertion, writeChurn, writeLinks, writeMobility, writeTimelineEntry } from '../parts/timeline.js';
-import { mapDefined, omitDefault, writeDuration, writeList, writeNodes, writeRange } from './values.js';
 
 /** Maximum line length, in characters. Longer lists and maps are written with one entry per line. */
 const LINE_WIDTH = 120;

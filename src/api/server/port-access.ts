@@ -4,14 +4,14 @@ import { X509Certificate } from 'node:crypto';
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { AccessControl } from '../access/access-control.js';
+import { type AccessScope, limitScope, SCOPE_METADATA_KEY } from '../access/scope.js';
+import { TokenFile } from '../access/token-file.js';
 import { abortStream, interceptStreams, rejectStream } from '../server/grpc-streams.js';
 import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
 import { ensureCertificates } from '../tls/certificate-authority.js';
 import { CertificateDirectory } from '../tls/certificate-directory.js';
 import { createSecureServer } from '../tls/secure-server.js';
-import { AccessControl } from './access-control.js';
-import { type AccessScope, limitScope, SCOPE_METADATA_KEY } from './scope.js';
-import { TokenFile } from './token-file.js';
 
 /** The certificate directory and the token file with which a port authenticates clients. */
 export interface AccessOptions {

@@ -2,9 +2,9 @@
 
 import { Code, ConnectError, type Interceptor } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-web';
-import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { recordCalls } from '../calls/calls.js';
-import { Api, type FileTransfer, type NodeRef, noResponseError } from './api.js';
+import { NetworkService } from '../gen/web/peerster/v1alpha/network_pb.js';
+import { Api, type FileTransfer, type NodeRef, noResponseError } from './api/api.js';
+import { recordCalls } from './calls/calls.js';
 
 /**
  * Creates a client for the server that served this page. The server lists its services and its gRPC port in the page's

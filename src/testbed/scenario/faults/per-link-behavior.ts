@@ -1,10 +1,10 @@
 // Per-link delays and bandwidth limits, as specified in a graph file or in the link list of a network file.
 
 import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
+import { type DatagramCorruptor, DROP, type LinkBehavior, type LinkRule, PASS } from '../links/link-rule.js';
+import { PairTable } from '../links/pair-table.js';
+import { bandwidth } from '../links/rate-limited-queue.js';
 import type { LinkWithProperties } from '../topology/formats/named-graph.js';
-import { type DatagramCorruptor, DROP, type LinkBehavior, type LinkRule, PASS } from './link-rule.js';
-import { PairTable } from './pair-table.js';
-import { bandwidth } from './rate-limited-queue.js';
 
 /**
  * Minimum queue size for a bandwidth-limited link, large enough for any single datagram. Fast links get a larger queue

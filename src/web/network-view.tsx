@@ -4,20 +4,20 @@
 import { useSignal } from '@preact/signals';
 import { Hourglass, Info, MousePointerClick, Pause, Zap } from 'lucide-preact';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
-import { type Api, describeError } from '../api/api.js';
-import { LessonCard } from '../lessons/lesson-card.js';
-import { type Lesson, LessonRunner } from '../lessons/lesson-runner.js';
-import { Badge } from '../ui/components.js';
-import { ConnectionBanner, ConnectionPlaceholder } from '../ui/controls.js';
-import { useAnimationFrame, useTitle } from '../ui/hooks.js';
-import { ClusterSummary } from './cluster/member-marks.js';
-import { findCuts, handleLinkClick, handleNodeClick } from './commands.js';
-import type { GraphClickHandlers } from './graph/graph-overlay.js';
-import { GraphView } from './graph/graph-view.js';
-import { Legend } from './graph/legend.js';
-import { Panels } from './panels.js';
-import { areSidePanelsOpen, NetworkSession } from './session.js';
-import { Timeline } from './timeline.js';
+import { type Api, describeError } from './api/api.js';
+import { LessonCard } from './lessons/lesson-card.js';
+import { type Lesson, LessonRunner } from './lessons/lesson-runner.js';
+import { findCuts, handleLinkClick, handleNodeClick } from './network/commands.js';
+import type { GraphClickHandlers } from './network/graph/graph-overlay.js';
+import { GraphView } from './network/graph/graph-view.js';
+import { Legend } from './network/graph/legend.js';
+import { ClusterSummary } from './network/graph/member-marks.js';
+import { Panels } from './network/panels.js';
+import { areSidePanelsOpen, NetworkSession } from './network/session.js';
+import { Timeline } from './network/timeline.js';
+import { Badge } from './ui/components.js';
+import { ConnectionBanner, ConnectionPlaceholder } from './ui/controls.js';
+import { useAnimationFrame, useTitle } from './ui/hooks.js';
 
 interface NetworkViewProps {
   readonly api: Api;
