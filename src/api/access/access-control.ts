@@ -11,7 +11,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { decodePercentEncoding } from '../call-context.js';
-import { getSubjectField } from '../tls/certificate-directory.js';
+import { getSubjectField } from './certificate-subject.js';
 import { getRequiredScope } from './method-scopes.js';
 import { type AccessScope, includesScope, isScope, missingScopeError, SCOPE_METADATA_KEY } from './scope.js';
 import type { TokenFile } from './token-file.js';

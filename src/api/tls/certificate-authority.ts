@@ -8,8 +8,9 @@ import { invalidSetting } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles } from '../../node/storage/partial-files.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
+import { getSubjectField } from '../access/certificate-subject.js';
 import type { AccessScope } from '../access/scope.js';
-import { type CertificateDirectory, type CertificateFile, getSubjectField } from './certificate-directory.js';
+import { type CertificateDirectory, type CertificateFile } from './certificate-directory.js';
 import type { CertificateAuthority } from './sign-certificate.js';
 
 /** Validity periods of new certificates, in days. Some browsers reject server certificates valid for over 825 days. */

@@ -14,8 +14,8 @@ import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/set
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
-import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
+import { SYNC_MODES } from '../../node/sync-mode.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';

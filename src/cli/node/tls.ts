@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Option, Command as Parser } from 'commander';
+import { getSubjectField } from '../../api/access/certificate-subject.js';
 import { ACCESS_SCOPES } from '../../api/access/scope.js';
 import {
   type ClientIdentity,
@@ -10,7 +11,7 @@ import {
   renewServerCertificate,
   VALIDITY_DAYS,
 } from '../../api/tls/certificate-authority.js';
-import { CertificateDirectory, getSubjectField } from '../../api/tls/certificate-directory.js';
+import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';

@@ -13,7 +13,7 @@ import type { MessageLog } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
 import type { PacketCounters } from '../../wire/packet-counters.js';
 import type { LimitMonitor } from '../limit-monitor.js';
-import type { SyncMode } from '../storage/log/log-disk.js';
+import type { SyncMode } from '../sync-mode.js';
 
 /** The identity and addresses of a running node. */
 export interface NodeInfo {

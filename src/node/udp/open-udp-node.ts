@@ -27,8 +27,8 @@ import { processMemory } from '../process-memory.js';
 import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
-import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';
+import { checkSyncMode, type SyncMode } from '../sync-mode.js';
 import {
   type Address,
   canonicalHost,

@@ -7,7 +7,7 @@ import { Header } from '../header.js';
 import { route, STRATEGY_FRAGMENT, trackBrowserState } from '../route.js';
 import { StrategyEditor } from '../strategy-editor/strategy-editor.js';
 import { installTextEscaping } from '../ui/text.js';
-import { createEmulatorApi } from './emulator-api.js';
+import { createEmulatorApi, EMULATOR_SOURCE } from './emulator-api.js';
 
 installTextEscaping();
 trackBrowserState();
@@ -24,7 +24,7 @@ function Playground({ api }: { readonly api: Api }) {
   return (
     <>
       <Header api={api} currentRoute={route.value} home={isServed ? './' : ''} />
-      <StrategyEditor fragment={fragment} />
+      <StrategyEditor fragment={fragment} workerSource={EMULATOR_SOURCE} />
     </>
   );
 }

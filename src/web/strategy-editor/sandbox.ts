@@ -1,7 +1,6 @@
 // Runs untrusted strategy code in a sandbox. The code runs in a worker inside an iframe that has an opaque origin and a
 // Content Security Policy that blocks connections. A heartbeat from the worker detects infinite loops.
 
-import { EMULATOR_SOURCE } from '../playground/emulator-api.js';
 import type { Challenge } from './challenges.js';
 import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './evaluate.js';
 import { findRejectedLine, findSyntaxError, toScript } from './source.js';
@@ -18,10 +17,12 @@ const CANCELED: StrategyError = { message: 'the run was canceled' };
  * Evaluates a strategy's source code in a sandbox that cannot access the network, this page or its storage. The
  * strategy can forge the result, so callers must display the result only as text.
  *
+ * @param workerSource Source code of the worker that runs the strategy in the emulator.
  * @param onProgress Called with the number of strategies that have finished.
  * @param signal Stops the evaluation, which then resolves to an error.
  */
 export async function evaluateInSandbox(
+  workerSource: string,
   source: string,
   challenge: Challenge,
   onProgress: (finished: number) => void,
@@ -31,10 +32,7 @@ export async function evaluateInSandbox(
   if (syntaxError !== undefined) return syntaxError;
   if (signal.aborted) return CANCELED;
   // The strategy comes first so that line numbers in errors match the editor.
-  const program = new Blob([
-    `function peersterStrategy(exports) {"use strict";${toScript(source)}\n}\n`,
-    EMULATOR_SOURCE,
-  ]);
+  const program = new Blob([`function peersterStrategy(exports) {"use strict";${toScript(source)}\n}\n`, workerSource]);
   const frame = document.createElement('iframe');
   frame.hidden = true;
   frame.setAttribute('sandbox', 'allow-scripts');

@@ -13,10 +13,17 @@ import { Results } from './results.js';
 import { findSyntaxError } from './source.js';
 import { Workspace } from './workspace.js';
 
-/** The strategy editor page. `fragment` is the URL fragment, which may contain a shared strategy. */
-export function StrategyEditor({ fragment }: { readonly fragment: string }) {
+interface StrategyEditorProps {
+  /** The URL fragment, which may contain a shared strategy. */
+  readonly fragment: string;
+  /** Source code of the worker that runs the strategy in the emulator. */
+  readonly workerSource: string;
+}
+
+/** The strategy editor page. */
+export function StrategyEditor({ fragment, workerSource }: StrategyEditorProps) {
   useTitle('Strategy editor');
-  const workspace = useMemo(() => new Workspace(), []);
+  const workspace = useMemo(() => new Workspace(workerSource), [workerSource]);
   useEffect(() => void workspace.openLink(fragment), [workspace, fragment]);
   useEffect(() => {
     const runOnShortcut = ({ key, ctrlKey, metaKey, repeat }: KeyboardEvent): void => {

@@ -37,6 +37,9 @@ export class Workspace {
   private readonly latest = signal<Run | undefined>(undefined);
   private stop = new AbortController();
 
+  /** @param workerSource Source code of the worker that runs the strategy in the emulator. */
+  constructor(private readonly workerSource: string) {}
+
   get challenge(): Challenge {
     return CHALLENGES.find(({ name }) => name === this.goal.value) ?? CHALLENGES[0];
   }
@@ -99,7 +102,7 @@ export class Workspace {
     });
     const shared = new TextEncoder().encode(`${CHALLENGES.indexOf(challenge)}${source}`);
     const [result, link] = await Promise.all([
-      evaluateInSandbox(source, challenge, show, stopped),
+      evaluateInSandbox(this.workerSource, source, challenge, show, stopped),
       encodeReplay(shared, `${STRATEGY_FRAGMENT}=`),
     ]).finally(dispose);
     if (stopped.aborted) return;

@@ -3,9 +3,9 @@
 import type { Peer } from '../../../src/core/protocol/context.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
-import type { SyncMode } from '../../../src/node/storage/log/log-disk.js';
 import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
 import { openNodeStorage } from '../../../src/node/storage/open-node-storage.js';
+import type { SyncMode } from '../../../src/node/sync-mode.js';
 import { NodeHarness, peer } from '../../core/node-harness.js';
 import type { TestLogDisk } from './log/test-log-disk.js';
 

@@ -1,6 +1,5 @@
-// The disk interface that the log is written against, and the sync modes. The interface uses callbacks instead of
-// promises so that the emulator and the tests can substitute a deterministic disk that injects failures.
-import { invalidRequest } from '../../../core/protocol/errors.js';
+// The disk interface that the log is written against. The interface uses callbacks instead of promises so that
+// the emulator and the tests can substitute a deterministic disk that injects failures.
 
 /** Completion callback for a disk operation. Receives the error, or null on success. */
 export type DiskCallback = (error: Error | null) => void;
@@ -66,21 +65,4 @@ export interface LogFile {
   sync(onDone: DiskCallback): void;
   /** Closes the file after all pending operations have finished. */
   close(): void;
-}
-
-export const SYNC_MODES = ['always', 'interval'] as const;
-
-/**
- * Determines when a message counts as saved.
- *
- * - `always`: after the message is synced, so that it survives a power failure.
- * - `interval`: after the message is written, so that it survives a process crash. The host syncs every 100 ms.
- */
-export type SyncMode = (typeof SYNC_MODES)[number];
-
-/** Parses the name of a sync mode. Throws INVALID_REQUEST if the name is unknown. */
-export function checkSyncMode(text: string): SyncMode {
-  const mode = SYNC_MODES.find((each) => each === text);
-  if (mode === undefined) throw invalidRequest(`invalid sync mode "${text}": must be ${SYNC_MODES.join(' or ')}`);
-  return mode;
 }

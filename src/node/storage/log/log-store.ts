@@ -14,7 +14,8 @@
 //   are unknown after a failed sync.
 
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
-import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
+import type { SyncMode } from '../../sync-mode.js';
+import type { LogDisk, LogFile } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,
   DATA_LOSS_STATE_PREFIX,

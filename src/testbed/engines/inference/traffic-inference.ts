@@ -16,10 +16,10 @@ import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { decode, unbundle, type WirePacket } from '../../../wire/codec.js';
 import { Reassembler } from '../../../wire/fragments.js';
 import { counterLabelOf } from '../../../wire/packet-counters.js';
+import type { SocketAddress } from '../../scenario/courses/course.js';
 import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
-import type { UdpProxy } from '../sockets/proxy/udp-proxy.js';
 import { type Arrival, type InferredState, TrafficInferredState } from './inferred-state.js';
 import {
   MessageTable,
@@ -52,7 +52,10 @@ export class TrafficInference implements PacketObserver {
   constructor(
     private readonly network: Pick<Engine, 'names' | 'find'>,
     /** The links of the proxy or the simulator. `addressOf` must always return the same object for the same address. */
-    private readonly links: Pick<UdpProxy, 'addressOf'> & { observe?(observer: DatagramObserver): unknown },
+    private readonly links: {
+      addressOf(node: number, seenBy: number): SocketAddress | undefined;
+      observe?(observer: DatagramObserver): unknown;
+    },
     private readonly observers: NetworkObservers,
   ) {}
 

@@ -2,6 +2,7 @@
 // together.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { catchError } from '../catch-error.js';
 import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 import type { ScenarioNode } from '../scenario-node.js';
 import type { Incremental } from '../topology/incremental.js';
@@ -12,17 +13,6 @@ export interface ScenarioProblem {
   readonly where: object;
   /** One-line description of the problem and how to fix it. */
   readonly message: string;
-}
-
-/** Runs `attempt` and returns the `PeersterError` that it throws, if any. Other errors propagate. */
-export function catchError(attempt: () => unknown): PeersterError | undefined {
-  try {
-    attempt();
-    return undefined;
-  } catch (error) {
-    if (error instanceof PeersterError) return error;
-    throw error;
-  }
 }
 
 /**

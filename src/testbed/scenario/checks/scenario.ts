@@ -12,6 +12,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { type Settings, settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
+import { catchError } from '../catch-error.js';
 import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
@@ -40,7 +41,6 @@ import type { Workload } from '../workload.js';
 import { membershipProblems } from './membership.js';
 import {
   assignmentProblems,
-  catchError,
   catchErrorIncrementally,
   catchProblems,
   catchProblemsIncrementally,

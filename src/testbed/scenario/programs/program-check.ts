@@ -1,7 +1,7 @@
 // Validates the configuration of external programs before they are built or started.
 
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
-import { catchError } from '../checks/problem.js';
+import { catchError } from '../catch-error.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
 import { parseClientCommand, parseMessagesCommand, parseNodeCommand, parseStdioCommand } from './commands.js';
 import {

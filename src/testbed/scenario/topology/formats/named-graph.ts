@@ -6,7 +6,7 @@
 import { invalidRequest, type PeersterError } from '../../../../core/protocol/errors.js';
 import { validateName } from '../../../../core/protocol/node-name.js';
 import { DURATION_UNITS } from '../../../../core/units.js';
-import { catchError } from '../../checks/problem.js';
+import { catchError } from '../../catch-error.js';
 import { roundToMicroseconds } from '../../links/link-rule.js';
 import { type AddNote, lineError, splitWords } from '../../text-rows.js';
 import type { Incremental } from '../incremental.js';

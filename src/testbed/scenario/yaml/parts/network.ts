@@ -4,7 +4,7 @@
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { validateTestbedNodeName } from '../../../../core/protocol/node-name.js';
 import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
-import { catchError } from '../../checks/problem.js';
+import { catchError } from '../../catch-error.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
 import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';

@@ -3,7 +3,7 @@
 import { isMap, type Node, type Pair } from 'yaml';
 import { checkStrategyName, isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import type { StrategyParameters } from '../../../../core/dissemination/strategy.js';
-import { catchError } from '../../checks/problem.js';
+import { catchError } from '../../catch-error.js';
 import { formatStrategyReference, parseStrategyReference } from '../../strategy-reference.js';
 import { checked, keyOf, record, transform, withShorthand } from '../shape/compounds.js';
 import { invalidValueMessage, scalar, text } from '../shape/scalars.js';
