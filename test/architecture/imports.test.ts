@@ -1,7 +1,7 @@
 // Enforces the dependency rules in ARCHITECTURE.md. Type-only and dynamic imports count as imports. The Go client is
 // not checked here because the Go compiler rejects import cycles.
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
 import { type Edge, importsOf, pythonImportsIn, ROOT, sourcesIn } from './sources.js';
@@ -90,6 +90,20 @@ function findCycles(edges: readonly Edge[]): readonly string[] {
   return cycles;
 }
 
+/**
+ * Returns the dependencies between sibling directories, at any depth. A directory depends on a sibling if any file
+ * below the directory imports any file below the sibling.
+ */
+function toSiblingEdges(edges: readonly Edge[]): readonly Edge[] {
+  const siblingEdges = edges.flatMap(({ from, to }) => {
+    const [importer, imported] = [dirname(from).split('/'), dirname(to).split('/')];
+    const depth = importer.findIndex((name, index) => name !== imported[index]);
+    if (depth === -1 || depth === imported.length) return []; // One directory contains both files.
+    return [{ from: join(...importer.slice(0, depth + 1)), to: join(...imported.slice(0, depth + 1)) }];
+  });
+  return [...new Map(siblingEdges.map((edge) => [format(edge), edge])).values()];
+}
+
 /** Returns the files and packages that are loaded together with a file. */
 function loadedWith(file: string): readonly string[] {
   const loaded = new Set([file]);
@@ -172,6 +186,32 @@ describe('layers', () => {
 describe('import cycles', () => {
   test('src and the TypeScript client have no import cycle', () => {
     expect(findCycles(fileImports)).toEqual([]);
+  });
+
+  test('sibling directories in src have no import cycle at any depth', () => {
+    const edges = toSiblingEdges(fileImports.filter(({ from }) => from.startsWith('src/')));
+    expect(edges.map(format)).toContain('src/web/network/graph imports src/web/network/model');
+    expect(findCycles(edges)).toEqual([]);
+  });
+
+  test('the sibling check reports directories that form a cycle although their files do not', () => {
+    const edges = [
+      { from: 'src/x/a/one.ts', to: 'src/x/b/nested/one.ts' },
+      { from: 'src/x/b/two.ts', to: 'src/x/c/one.ts' },
+      { from: 'src/x/c/nested/two.ts', to: 'src/x/a/two.ts' },
+    ];
+    expect(findCycles(edges)).toEqual([]);
+    expect(findCycles(toSiblingEdges(edges))).toEqual(['src/x/a -> src/x/b -> src/x/c -> src/x/a']);
+  });
+
+  test('the sibling check ignores imports between a directory and its subdirectories', () => {
+    const [outer, inner] = ['src/x/one.ts', 'src/x/a/one.ts'];
+    expect(
+      toSiblingEdges([
+        { from: outer, to: inner },
+        { from: inner, to: outer },
+      ]),
+    ).toEqual([]);
   });
 
   test('the Python packages have no import cycle', () => {
