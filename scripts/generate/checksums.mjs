@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 const CHECKSUMS_PATH = 'scripts/generate/checksums.json';
 const PATHS_BY_LANGUAGE = {
   typescript: [
-    ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs'],
+    ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs', 'scripts/generate/gossip-schema.mjs'],
     ...['scripts/generate/generate.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
     'src/gen',
   ],
