@@ -29,6 +29,7 @@ import { DurabilityGate } from './node/durability-gate.js';
 import { History } from './node/history.js';
 import { Join } from './node/join.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
+import { challengeIfUnvalidated, respondToStatus } from './node/status-responder.js';
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
 import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
@@ -41,19 +42,21 @@ import { LIMITS, type LimitName } from './protocol/limits.js';
 import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
 import { memoryLimits } from './protocol/memory-limits.js';
 import {
-  addressValidationStatus,
   Capability,
   type ClusterFields,
   type Dialect,
+  type Fingerprints,
+  isStatusPacket,
   type Packet,
   type PreviousEpoch,
-  type Receipt,
   type RouteControlPacket,
   type Rumor,
   STANDARD_CAPABILITIES,
   type Status,
+  type StatusPacket,
+  statusOf,
   type Want,
-  want,
+  withoutIntroduction,
 } from './protocol/packet.js';
 import type { Random } from './protocol/random.js';
 import type { Settings } from './protocol/settings.js';
@@ -266,11 +269,10 @@ export class Node {
     }
     if (packet.kind === 'rumor')
       return this.mayBeDeclined(packet, from) ? this.drop('busy', from) : this.receiver.receive(packet, from);
-    if (packet.kind === 'status' || packet.kind === 'tree') this.parts.stalls?.onReport(packet, from);
+    if (isStatusPacket(packet)) return this.receiveStatus(packet, from);
     switch (packet.kind) {
-      case 'status':
-        return this.receiveStatus(packet, from);
       case 'tree':
+        this.parts.stalls?.onReport(packet, from);
         return this.strategy.onTreeStatus?.(packet, from);
       case 'strategyMessage':
         if (!this.dissemination?.onStrategyMessage?.(packet, from) && packet.greeting === undefined)
@@ -576,7 +578,7 @@ export class Node {
   /** Records that a peer supports route repair, and validates its address so that it can be part of a path. */
   private onRouteRepairUsed(peer: Peer): void {
     this.parts.peers.addCapability(peer, Capability.bundles | Capability.routes);
-    this.challenge(peer);
+    challengeIfUnvalidated(this.parts, peer);
   }
 
   /**
@@ -594,84 +596,46 @@ export class Node {
     this.issueRoute();
   }
 
-  private receiveStatus(status: Status, from: Peer): void {
-    const { peers } = this.parts;
-    const deferred = peers.releaseDeferredStatus(status, from);
+  private receiveStatus(received: StatusPacket, from: Peer): void {
+    const { peers, stalls } = this.parts;
+    const packet = withoutIntroduction(received);
+    const status = statusOf(packet);
+    stalls?.onReport(packet, from);
+    const deferred =
+      packet.kind === 'challengeResponse' ? peers.releaseDeferredStatus(packet.response, from) : undefined;
     // If the peer has just answered an address challenge, reply to its original Status before marking it as validated.
     // The tree strategy would otherwise assume that recent rumors are already in transit to the peer.
     if (deferred !== undefined) this.strategy.onStatus(deferred, from);
-    peers.updateFromStatus(status, from);
-    this.checkAddress(status, from);
-    if ((status.capabilities & Capability.query) !== 0 && this.settings.extensions !== 0)
-      this.parts.outbox.send(this.parts.vector.withEntries([]), from);
+    peers.updateFromStatus(received, from);
+    respondToStatus(this.parts, packet, from);
     this.routeDiscovery?.onStatus(from);
-    this.rumorReceiver?.epochOrder?.onStatus(status, from);
-    this.catchUp?.join?.onStatus(status, from);
-    if (this.settings.extensions === 0) this.compare(status, from);
-    else if (status.history !== undefined) this.history.receive(status.history, from);
-    else if (status.receipt !== undefined) this.receiveReceipt(status.receipt, from);
-    else this.compare(status, from);
-  }
-
-  private receiveReceipt({ ranges, holder }: Receipt, from: Peer): void {
-    if (holder === undefined) this.replication.issuer.onRequest(ranges, from);
-    else this.replicaTracker?.onReceipt(ranges, holder, from);
-  }
-
-  private compare(status: Status, from: Peer): void {
-    const { outbox } = this.parts;
+    this.catchUp?.join?.onStatus(packet, from);
+    if (packet.kind === 'pollReply') this.rumorReceiver?.epochOrder?.onPollReply(status.want, from);
+    const isExtended = this.settings.extensions !== 0;
+    if (isExtended && packet.kind === 'history') return this.history.receive(packet.history, from);
+    if (isExtended && packet.kind === 'receiptRequest') return this.replication.issuer.onRequest(packet.ranges, from);
+    if (isExtended && packet.kind === 'receipt')
+      return this.replicaTracker?.onReceipt(packet.ranges, packet.holder, from);
     this.firstStatusAt ??= this.parts.now;
-    if (outbox.wants('status')) outbox.emit({ kind: 'status', status, from });
-    // An address challenge or an empty response contains no version vector to compare.
-    if (status.challenge !== undefined || (status.response !== undefined && status.want.length === 0)) return;
-    if (!status.route) this.sequenceRecovery?.onStatus(status, this.parts.peers.isTrusted(from));
-    if (!status.route) this.replicaTracker?.onStatus(status, from);
+    if (this.parts.wants('status')) this.parts.emit({ kind: 'status', status, from });
+    if (packet.kind === 'routeRumorAck') return this.strategy.onRouteRumorAck(packet.origin, from);
+    if (packet.kind === 'fingerprints') return this.compare(status, from, packet.fingerprints);
+    if (packet.kind === 'challenge' || packet.kind === 'poll') return;
+    // The entries of a reply count as a partial version vector.
+    const isReply = packet.kind === 'challengeResponse' || packet.kind === 'pollReply';
+    if (!isReply || status.want.length > 0) this.compare(status, from);
+  }
+
+  /** Compares a peer's version vector with this node's. `Reconciliation` takes over if the fingerprints differ. */
+  private compare(status: Status, from: Peer, fingerprints?: Fingerprints): void {
+    const { peers } = this.parts;
+    this.sequenceRecovery?.onStatus(status, peers.isTrusted(from));
+    this.replicaTracker?.onStatus(status, from);
     if (this.sequenceRecovery?.isDone) this.sequenceRecovery = undefined;
-    if (this.fingerprintsDiffer(status, from)) return;
+    const isReconciling = fingerprints !== undefined && peers.hasCapability(from, Capability.bundles);
+    if (isReconciling && !this.reconciliation.compare(fingerprints, from)) return;
     if (status.want.length === 0 && this.parts.rumors.version === 0) this.emitInSync(from);
     else this.strategy.onStatus(status, from);
-  }
-
-  /**
-   * Compares the version vector hashes in a Status, if any, with this node's. Returns true if they differ or the
-   * comparison was skipped. `Reconciliation` sends any reply to such a Status.
-   */
-  private fingerprintsDiffer({ fingerprints }: Status, from: Peer): boolean {
-    if (fingerprints === undefined || !this.parts.peers.hasCapability(from, Capability.bundles)) return false;
-    return !this.reconciliation.compare(fingerprints, from);
-  }
-
-  /**
-   * Performs address validation for an incoming Status (X11 in docs/reference/protocol.md). If the Status contains a
-   * challenge, replies with the response and this node's next IDs for the listed origins. If the sender is unvalidated
-   * and supports extensions, also sends it a challenge.
-   */
-  private checkAddress(status: Status, from: Peer): void {
-    const { outbox, vector } = this.parts;
-    if (status.challenge !== undefined && vector.capabilities !== 0)
-      outbox.send(this.challengeResponseFor(status), from);
-    this.challenge(from);
-  }
-
-  /** Sends an address challenge to a peer if it is unvalidated and supports extensions. */
-  private challenge(from: Peer): void {
-    const { peers, outbox, vector } = this.parts;
-    const challenge =
-      peers.isUnvalidated(from) && peers.hasCapability(from, Capability.bundles) ? peers.challengeFor(from) : undefined;
-    if (challenge !== undefined) outbox.send(addressValidationStatus(challenge, undefined, vector.capabilities), from);
-  }
-
-  private challengeResponseFor({ challenge, want: requested, scope }: Status): Status {
-    const entryOf = (entry: Want): Want => {
-      const origin = this.parts.rumors.find(entry.identifier);
-      // A removed origin counts as unknown, because this node cannot send its rumors.
-      if (origin === undefined) return want(entry.identifier, 1);
-      // A peer that is waiting for a previous epoch must not wait for messages that this node has discarded (T5).
-      const isDiscarded = this.cluster !== undefined && !origin.hasMessages && entry.nextId < origin.firstRetainedId;
-      return isDiscarded ? entry : origin.want;
-    };
-    const entries = scope.kind === 'listed' ? requested.map(entryOf) : [];
-    return { ...addressValidationStatus(undefined, challenge, this.parts.vector.capabilities), want: entries };
   }
 
   /** Reports that this node and the peer are in sync because neither has any rumors. */
@@ -892,7 +856,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   send(outgoing: Packet, to: Peer): boolean {
-    const packet = outgoing.kind === 'status' ? this.peers.withName(outgoing, to) : outgoing;
+    const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) (this.gate ?? this.host).send(packet, to);
     if (isAllowed && packet.kind === 'rumor') this.peers.onRumorSent(to);

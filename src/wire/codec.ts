@@ -19,9 +19,11 @@ import { LIMITS } from '../core/protocol/limits.js';
 import {
   type ClusterFields,
   type Dialect,
+  isStatusPacket,
   type Packet,
   type Rumor,
   rumor,
+  type StatusPacket,
   strategyMessage,
   type TreeEntry,
   type TreeStatus,
@@ -73,7 +75,14 @@ export function isPathPacket(packet: WirePacket): packet is PathPacket {
   return packet.kind === 'fragment' || packet.kind === 'pathProbe';
 }
 
-/** The GossipPacket field number of each packet kind (proto/peerster/v1/gossip.proto). */
+/** The kinds of messages in a GossipPacket. All kinds of `StatusPacket` share the message `status`. */
+export type MessageKind = Exclude<WirePacket, StatusPacket>['kind'] | 'status';
+
+export function messageKindOf(packet: WirePacket): MessageKind {
+  return isStatusPacket(packet) ? 'status' : packet.kind;
+}
+
+/** The GossipPacket field number of each message kind (proto/peerster/v1/gossip.proto). */
 export const PACKET_FIELD_NUMBERS = {
   simple: 1,
   rumor: 2,
@@ -94,7 +103,7 @@ export const PACKET_FIELD_NUMBERS = {
   members: 26,
   fragment: 30,
   pathProbe: 31,
-} as const satisfies Record<WirePacket['kind'], number>;
+} as const satisfies Record<MessageKind, number>;
 
 /** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
 const GREETED_TAG = 0xaa;
@@ -150,7 +159,7 @@ export function decode(bytes: Uint8Array, dialect: Dialect): WirePacket | DropRe
     return messages === 0 && bytes.length > packetOffset(bytes) ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, offset, end);
   const packet = readMessage(field, dialect);
-  if (reader.malformed || greeted === undefined || typeof packet === 'string' || packet.kind !== 'status')
+  if (reader.malformed || greeted === undefined || typeof packet === 'string' || !isStatusPacket(packet))
     return reader.malformed ? 'malformed' : packet;
   reader.open(greeted, 0, greeted.length);
   const { strategy, content } = STRATEGY_MESSAGE_FORMAT.read(reader);
@@ -236,17 +245,16 @@ function writePacket(packet: WirePacket, dialect: Dialect, offset: number): numb
   const body = beginLengthDelimitedField(
     scratch,
     start,
-    greeting === undefined ? (PACKET_FIELD_NUMBERS[packet.kind] << 3) | WireType.bytes : GREETED_TAG,
+    greeting === undefined ? (PACKET_FIELD_NUMBERS[messageKindOf(packet)] << 3) | WireType.bytes : GREETED_TAG,
   );
   return endLengthDelimitedField(scratch, body, writeBody(packet, dialect, scratch, body));
 }
 
 function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, offset: number): number {
+  if (isStatusPacket(packet)) return writeStatus(packet, target, offset);
   switch (packet.kind) {
     case 'rumor':
       return writeRumor(packet, target, offset);
-    case 'status':
-      return writeStatus(packet, target, offset);
     case 'bundle':
       return writeBundle(packet, target, offset);
     case 'members':

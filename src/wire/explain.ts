@@ -5,10 +5,10 @@ import { bytesEqual, toHex } from '../core/hashing/hash.js';
 import { type ClusterHeader } from '../core/protocol/cluster.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { FRAGMENT_DATA_BYTES, LIMITS } from '../core/protocol/limits.js';
-import type { Dialect } from '../core/protocol/packet.js';
+import { type Dialect, isStatusPacket, statusOf } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validation.js';
 import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readClusterHeader } from './cluster-header.js';
-import { decode, isPathPacket, unbundle, type WirePacket } from './codec.js';
+import { decode, isPathPacket, type MessageKind, messageKindOf, unbundle, type WirePacket } from './codec.js';
 import {
   COUNTER_BYTES,
   DATA_HEADER_BYTES,
@@ -59,7 +59,7 @@ export interface EncryptedDatagram {
  * node has received before are not applied.
  */
 type Disposition =
-  | { readonly dropped: false; readonly kind: WirePacket['kind'] | 'encrypted' }
+  | { readonly dropped: false; readonly kind: MessageKind | 'encrypted' }
   | { readonly dropped: true; readonly reason: DropReason; readonly message: string };
 
 /** Parses any bytes as a datagram and never throws. `dialect` determines the field order of a PrivateMessage. */
@@ -77,13 +77,13 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   const fields = oversize || headerError !== undefined ? [] : parser.packet();
   const packet = headerError?.reason ?? decode(bytes, dialect);
   const json = parseJsonPacket(bytes);
-  const status = typeof packet === 'object' ? unbundle(packet).find((each) => each.kind === 'status') : undefined;
+  const status = typeof packet === 'object' ? unbundle(packet).filter(isStatusPacket).map(statusOf)[0] : undefined;
   return {
     bytes: bytes.length,
     ...(header !== undefined && { header }),
     fields,
     dialect,
-    senderDialect: status === undefined ? null : status.route === undefined ? 'course' : 'reference',
+    senderDialect: status?.dialect ?? null,
     capabilities: status?.capabilities ?? 0,
     disposition: headerError ?? dispositionOf(packet, fields, parser, bytes.length),
     ...(json !== undefined && { json }),
@@ -137,7 +137,7 @@ function dispositionOf(
   if (typeof packet === 'string')
     return { dropped: true, reason: packet, message: describeDecodeError(packet, fields, parseError, bytes) };
   const reason = packet.kind === 'bundle' || isPathPacket(packet) ? undefined : validatePacket(packet);
-  if (reason === undefined) return { dropped: false, kind: packet.kind };
+  if (reason === undefined) return { dropped: false, kind: messageKindOf(packet) };
   return { dropped: true, reason, message: VALIDATION_MESSAGES[reason] ?? '' };
 }
 
@@ -161,7 +161,8 @@ function describeDecodeError(
     return parseError || 'a rumor with a data field must have a non-empty binary payload and no text';
   if (reason === 'bad-fragment')
     return `a fragment must have an index below its count, a count of at most ${MAX_FRAGMENTS}, and ${FRAGMENT_DATA_BYTES} bytes of data, or fewer in the last fragment`;
-  if (reason === 'bad-status') return 'a Status must not specify both a range and a list of origins';
+  if (reason === 'bad-status')
+    return 'a Status must not specify both a range and a list of origins, have more than one purpose, or have an unknown kind of history';
   if (reason === 'unknown-kind')
     return `the packet contains only unknown fields: ${fields.map((field) => field.number).join(', ')}`;
   return messages.length === 0

@@ -1,7 +1,7 @@
 // Traffic statistics of a node: packets and bytes by packet kind, and dropped packets by reason.
 
 import { DROP_REASONS, type DropReason } from '../core/protocol/events.js';
-import type { WirePacket } from './codec.js';
+import { type MessageKind, messageKindOf, type WirePacket } from './codec.js';
 
 /** The counter label for each packet kind. */
 export const COUNTER_LABELS = {
@@ -26,14 +26,15 @@ export const COUNTER_LABELS = {
   pathProbe: 'path_probe',
   /** The datagrams of an encrypted cluster that carry no packet: handshakes and acknowledgments. */
   encryption: 'encryption',
-} as const satisfies Record<WirePacket['kind'] | 'encryption', string>;
+} as const satisfies Record<MessageKind | 'encryption', string>;
 
 /**
  * Returns the counter label for a packet. The two most frequent kinds bypass the table, because a property lookup with
  * a varying key is slow.
  */
-export function counterLabelOf({ kind }: { readonly kind: keyof typeof COUNTER_LABELS }): CounterLabel {
-  return kind === 'status' || kind === 'rumor' ? kind : COUNTER_LABELS[kind];
+export function counterLabelOf(packet: WirePacket): CounterLabel {
+  const { kind } = packet;
+  return kind === 'status' || kind === 'rumor' ? kind : COUNTER_LABELS[messageKindOf(packet)];
 }
 
 export type CounterLabel = (typeof COUNTER_LABELS)[keyof typeof COUNTER_LABELS];

@@ -1,18 +1,25 @@
-// Reads and writes the StatusPacket message, which carries version vector entries, their scope, the sender's
-// capabilities, address validation fields, fingerprints and receipts.
+// Reads and writes the StatusPacket message. On the wire, one message carries a version vector and all extensions that
+// a course node must be able to skip. The core sees a separate packet kind for each purpose (`StatusPacket`).
 import type { DropReason } from '../core/protocol/events.js';
 import {
   ALL_ORIGINS,
+  Capability,
   type Fingerprints,
   type HistoryMessage,
+  isStatusPacket,
   LISTED_ORIGINS,
   type MessageRange,
+  type Packet,
   type RangeFingerprint,
-  type Receipt,
   type Status,
+  type StatusContent,
+  type StatusPacket,
   type StatusScope,
+  status,
+  statusOf,
   type Want,
   want,
+  withoutIntroduction,
 } from '../core/protocol/packet.js';
 import { readHistory, writeHistory } from './history-message.js';
 import { STATUS_RANGE_FIELD, type StatusRange } from './message-format.js';
@@ -43,15 +50,25 @@ const RECEIPT = 0x11a;
 const HISTORY = 0xf2;
 const KNOWN = (1 << 30) | (0b1111_1111 << 16) | 0b110;
 
+/** The value of the challenge and response fields that marks a poll and its reply. It is below `MIN_CHALLENGE`. */
+const POLL = 1;
+
+/** The Receipt message, which is a request if it names no holder. */
+interface Receipt {
+  readonly ranges: readonly MessageRange[];
+  readonly holder?: string | undefined;
+}
+
 const IDENTIFIER = 0x0a;
 const NEXT_ID = 0x10;
 const WANT_KNOWN = 0b110;
 
 /**
  * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are mutually
- * exclusive, or if it has a History message of an unknown kind.
+ * exclusive, if it has more than one purpose (X9 in docs/reference/protocol.md), or if it has a History message of an
+ * unknown kind.
  */
-export function readStatus(reader: ProtobufReader): Status | DropReason {
+export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
   const wants: Want[] = [];
   let route: string | undefined;
   let capabilities = 0;
@@ -82,20 +99,37 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   }
   if ((listed && range !== undefined) || history === 'unknown') return 'bad-status';
   const scope = listed ? LISTED_ORIGINS : (range ?? ALL_ORIGINS);
-  return {
-    kind: 'status',
-    want: wants,
+  const vector = status(
+    wants,
     scope,
-    capabilities,
-    route,
-    challenge,
-    response,
-    fingerprints,
-    name,
-    wantsName,
-    receipt,
-    history,
-  };
+    (capabilities & ~Capability.query) >>> 0,
+    route === undefined ? 'course' : 'reference',
+  );
+  const purposes: StatusContent[] = [];
+  if (route) purposes.push({ kind: 'routeRumorAck', origin: route, status: vector });
+  if ((capabilities & Capability.query) !== 0) purposes.push({ kind: 'capabilityQuery', status: vector });
+  if (challenge === POLL) purposes.push({ kind: 'poll', status: vector });
+  else if (challenge !== undefined) purposes.push({ kind: 'challenge', challenge, status: vector });
+  if (response === POLL) purposes.push({ kind: 'pollReply', status: vector });
+  else if (response !== undefined) purposes.push({ kind: 'challengeResponse', response, status: vector });
+  if (fingerprints !== undefined) purposes.push({ kind: 'fingerprints', fingerprints, status: vector });
+  if (history !== undefined) purposes.push({ kind: 'history', history, status: vector });
+  if (receipt?.holder !== undefined)
+    purposes.push({ kind: 'receipt', ranges: receipt.ranges, holder: receipt.holder, status: vector });
+  else if (receipt !== undefined) purposes.push({ kind: 'receiptRequest', ranges: receipt.ranges, status: vector });
+  if (purposes.length > 1) return 'bad-status';
+  const content = purposes[0] ?? vector;
+  return name === undefined && !wantsName ? content : { kind: 'introduction', name, wantsName, content };
+}
+
+/**
+ * Reduces a packet to what a node without extensions reads in it. The result has the kind `status` exactly if such a
+ * node finds a version vector.
+ */
+export function withoutStatusExtensions(packet: Packet): Packet {
+  if (!isStatusPacket(packet)) return packet;
+  const content = withoutIntroduction(packet);
+  return content.kind === 'routeRumorAck' ? content : statusOf(content);
 }
 
 function readWant(reader: ProtobufReader): Want {
@@ -113,35 +147,11 @@ function readWant(reader: ProtobufReader): Want {
 }
 
 /**
- * Returns the encoded size of a simple Status, or undefined if the Status has a route, range, challenge, response,
- * fingerprints, name, history or receipt fields. The size is computed without encoding the packet, because the emulator
- * calls this function millions of times.
+ * Returns the encoded size of a Status, or undefined if the Status has a range or uses the reference dialect. The size
+ * is computed without encoding the packet, because the emulator calls this function millions of times.
  */
-export function plainStatusSize({
-  want: wants,
-  route,
-  capabilities,
-  challenge,
-  response,
-  fingerprints,
-  scope,
-  name,
-  wantsName,
-  receipt,
-  history,
-}: Status): number | undefined {
-  if (
-    route !== undefined ||
-    challenge !== undefined ||
-    response !== undefined ||
-    fingerprints !== undefined ||
-    name !== undefined ||
-    wantsName ||
-    receipt !== undefined ||
-    history !== undefined ||
-    scope.kind === 'range'
-  )
-    return undefined;
+export function plainStatusSize({ want: wants, scope, capabilities, dialect }: Status): number | undefined {
+  if (dialect === 'reference' || scope.kind === 'range') return undefined;
   let size = (capabilities === 0 ? 0 : 1 + uintFieldSize(capabilities)) + (scope.kind === 'listed' ? 3 : 0);
   for (let i = 0; i < wants.length; i++) size += wantSize(wants[i] as Want);
   return size;
@@ -152,25 +162,34 @@ function wantSize({ identifier, nextId }: Want): number {
   return bytesFieldSize(2 + varintSize(name) + name + varintSize(nextId));
 }
 
-export function writeStatus(message: Status, target: Uint8Array, offset: number): number {
+export function writeStatus(packet: StatusPacket, target: Uint8Array, offset: number): number {
+  const content = withoutIntroduction(packet);
+  const { want: wants, scope, capabilities, dialect } = statusOf(content);
   let end = offset;
-  for (let i = 0; i < message.want.length; i++) end = writeWant(message.want[i] as Want, target, end);
-  if (message.route !== undefined) end = writeTextField(target, end, ROUTE, message.route);
-  if (message.capabilities !== 0) end = writeUintField(target, end, CAPABILITIES, message.capabilities);
-  end = writeScope(message.scope, target, end);
-  if (message.challenge !== undefined) end = writeUintField(target, end, CHALLENGE, message.challenge);
-  if (message.response !== undefined) end = writeUintField(target, end, RESPONSE, message.response);
-  if (message.fingerprints !== undefined) {
+  for (let i = 0; i < wants.length; i++) end = writeWant(wants[i] as Want, target, end);
+  if (content.kind === 'routeRumorAck') end = writeTextField(target, end, ROUTE, content.origin);
+  else if (dialect === 'reference') end = writeTextField(target, end, ROUTE, '');
+  const bits = content.kind === 'capabilityQuery' ? (capabilities | Capability.query) >>> 0 : capabilities;
+  if (bits !== 0) end = writeUintField(target, end, CAPABILITIES, bits);
+  end = writeScope(scope, target, end);
+  if (packet.kind === 'status') return end;
+  if (content.kind === 'challenge') end = writeUintField(target, end, CHALLENGE, content.challenge);
+  if (content.kind === 'poll') end = writeUintField(target, end, CHALLENGE, POLL);
+  if (content.kind === 'challengeResponse') end = writeUintField(target, end, RESPONSE, content.response);
+  if (content.kind === 'pollReply') end = writeUintField(target, end, RESPONSE, POLL);
+  if (content.kind === 'fingerprints') {
     const body = beginLengthDelimitedField(target, end, FINGERPRINTS);
-    end = endLengthDelimitedField(target, body, writeFingerprints(message.fingerprints, target, body));
+    end = endLengthDelimitedField(target, body, writeFingerprints(content.fingerprints, target, body));
   }
-  if (message.name !== undefined) end = writeTextField(target, end, NAME, message.name);
-  if (message.wantsName) end = writeUintField(target, end, WANTS_NAME, 1);
-  if (message.history !== undefined) {
+  if (packet.kind === 'introduction') {
+    if (packet.name !== undefined) end = writeTextField(target, end, NAME, packet.name);
+    if (packet.wantsName) end = writeUintField(target, end, WANTS_NAME, 1);
+  }
+  if (content.kind === 'history') {
     const body = beginLengthDelimitedField(target, end, HISTORY);
-    end = endLengthDelimitedField(target, body, writeHistory(message.history, target, body));
+    end = endLengthDelimitedField(target, body, writeHistory(content.history, target, body));
   }
-  return message.receipt === undefined ? end : writeReceipt(message.receipt, target, end);
+  return content.kind === 'receipt' || content.kind === 'receiptRequest' ? writeReceipt(content, target, end) : end;
 }
 
 function writeWant(entry: Want, target: Uint8Array, offset: number): number {

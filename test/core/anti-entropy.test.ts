@@ -6,9 +6,9 @@ import type { Peer } from '../../src/core/protocol/context.js';
 import {
   Capability,
   LISTED_ORIGINS,
+  type Packet,
   privateMessage,
   rumor,
-  type Status,
   status,
   want,
 } from '../../src/core/protocol/packet.js';
@@ -138,7 +138,7 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
     for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Capability.bundles));
     for (let at = 0; at < 500; at++) harness.receive(a, rumor(`an origin with the number ${at}`, 1, 'x'));
     harness.wait(10_000).clear();
-    const sent: Status[] = [];
+    const sent: Packet[] = [];
     for (let id = 1; id <= 20; id++) {
       const rumors = harness.receive(a, rumor('Ann', id, 'x')).takeRumors();
       for (const { to } of rumors)
@@ -146,12 +146,14 @@ describe('Status packets sent ahead of the anti-entropy schedule', () => {
       sent.push(
         ...harness
           .wait(500)
-          .takeStatuses()
-          .map((each) => each.status),
+          .takeSent()
+          .map((each) => each.packet),
       );
     }
-    expect(sent.filter((each) => each.want.some(({ identifier }) => identifier === 'Ann')).length).toBeGreaterThan(5);
-    expect(sent.filter(({ fingerprints }) => fingerprints !== undefined).length).toBeGreaterThanOrEqual(10);
+    expect(
+      sent.filter((each) => each.kind === 'status' && each.want.some(({ identifier }) => identifier === 'Ann')).length,
+    ).toBeGreaterThan(5);
+    expect(sent.filter(({ kind }) => kind === 'fingerprints').length).toBeGreaterThanOrEqual(10);
   });
 
   test('a burst of 1,000 rumors triggers only a few Status packets ahead of the anti-entropy schedule', () => {

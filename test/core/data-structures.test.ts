@@ -221,7 +221,7 @@ describe('version vector fingerprints', () => {
     const sums = new VectorFingerprinter({ sorted: originsOf({ A: 2, B: 5, Zoë: 300 }), version: 1 });
     const vectors = ['extension.status.fingerprints', 'extension.status.fingerprints.ranges'].map((name) => {
       const packet = decode(fromHex(extensionVectors.find((vector) => vector.name === name)?.hex ?? ''), 'course');
-      return typeof packet === 'string' || packet.kind !== 'status' ? undefined : packet.fingerprints;
+      return typeof packet === 'string' || packet.kind !== 'fingerprints' ? undefined : packet.fingerprints;
     });
     const found = vectors.flatMap((each) => each?.ranges.map((range) => ({ salt: each.salt, ...range })) ?? []);
     expect(found).toHaveLength(3);

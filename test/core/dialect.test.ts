@@ -6,7 +6,10 @@ import { coinsOf, NodeHarness, peer, rumorsOf, vector } from './node-harness.js'
 
 const [a, b] = [peer(1), peer(2)];
 /** Builds a reference node's Status, which always contains field 2 (`route`), even if it is empty. */
-const reference = (...entries: readonly (string | number)[]) => ({ ...vector(...entries), route: '' });
+const reference = (...entries: readonly (string | number)[]) => ({
+  ...vector(...entries),
+  dialect: 'reference' as const,
+});
 
 describe('the reference dialect', () => {
   test('a peer is identified as the reference implementation if its last Status packet has a route field, even an empty one', () => {
@@ -70,7 +73,11 @@ describe('route rumors from the reference implementation', () => {
 });
 
 describe('a Status packet with a non-empty route field', () => {
-  const acknowledgment = status([], undefined, 0, 'Ann');
+  const acknowledgment = {
+    kind: 'routeRumorAck',
+    origin: 'Ann',
+    status: status([], undefined, 0, 'reference'),
+  } as const;
 
   test('a Status packet with a non-empty route field is not treated as a version vector', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { DurabilityGate } from '../../src/core/node/durability-gate.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
-  fingerprintStatus,
+  fingerprintPacket,
   type Packet,
   privateMessage,
   rumor,
@@ -224,7 +224,7 @@ describe('DurabilityGate', () => {
     privateMessage('Me', 0, 'x', 'Ann', 10),
     simple('Me', '10.0.0.1:5000', 'x'),
     vector('Ann', 2, 'Me', 2),
-    fingerprintStatus({ salt: 1, ranges: [] }, 0),
+    fingerprintPacket({ salt: 1, ranges: [] }, 0),
     treeOf('Me'),
     strategyMessage(7, new Uint8Array(0)),
   ];

@@ -5,13 +5,14 @@ import { describe, expect, test } from 'vitest';
 import { epochOf, joinOrigin, nodeNameOf } from '../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  addressValidationStatus,
   type ClusterFields,
   type HistoryRange,
-  historyStatus,
+  historyPacket,
+  LISTED_ORIGINS,
   type Rumor,
   rumor,
   STANDARD_CAPABILITIES,
+  status,
   want,
 } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
@@ -52,7 +53,10 @@ function delivered({ node: { log } }: NodeHarness): string[] {
 
 /** Lets `seconds` pass, during which a neighbor answers every poll with its next ID for `origin`. */
 function answerPolls(node: NodeHarness, origin: string, nextId: number, seconds: number): void {
-  const answer = { ...addressValidationStatus(undefined, 1, STANDARD_CAPABILITIES), want: [want(origin, nextId)] };
+  const answer = {
+    kind: 'pollReply',
+    status: status([want(origin, nextId)], LISTED_ORIGINS, STANDARD_CAPABILITIES),
+  } as const;
   for (let second = 0; second < seconds; second++) node.receive(a, answer).wait(1_000);
 }
 
@@ -81,7 +85,7 @@ describe('the order of epochs', () => {
   test('a neighbor that has discarded the whole previous epoch does not report that it is ahead', () => {
     const node = member({ settings: { maxLogEntries: 1 } }).receive(a, message(1, 1), message(2, 1, after(1, 1)));
     const wants = [want(ann(1), 1), want(ann(2), 1)];
-    node.clear().receive(b, { ...addressValidationStatus(1, undefined, STANDARD_CAPABILITIES), want: wants });
+    node.clear().receive(b, { kind: 'poll', status: status(wants, LISTED_ORIGINS, STANDARD_CAPABILITIES) });
     expect(node.takeStatuses()[0]?.status.want).toEqual([want(ann(1), 1), want(ann(2), 2)]);
   });
 
@@ -138,7 +142,7 @@ describe('forged packets from an unvalidated address', () => {
   const outsider = peer(9);
   const guarded = () => member({ settings: { amplificationLimit: 3 } });
   const start = (firstId: number, fields: Partial<HistoryRange> = {}) =>
-    historyStatus(
+    historyPacket(
       'start',
       [{ origin: ann(1), firstId, nextId: 20, publishedAt: VIRTUAL_EPOCH_MS, ...fields }],
       STANDARD_CAPABILITIES,

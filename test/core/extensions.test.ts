@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import {
   Capability,
-  fingerprintStatus,
+  fingerprintPacket,
   LISTED_ORIGINS,
   rumor,
   type Status,
@@ -154,16 +154,16 @@ describe('oversized version vectors', () => {
   test('an oversized version vector is sent as a fingerprint, then in parts if the fingerprints differ', () => {
     const node = nodeWithLargeVector();
     node.node.removePeer(b);
-    const [sent, ...more] = nextStatuses(node);
-    expect(more).toEqual([]);
-    expect(sent).toMatchObject({ want: [], fingerprints: { ranges: [{ after: '', upTo: undefined }] } });
+    expect(node.wait(node.node.nextAntiEntropy - node.now).takeSent()).toMatchObject([
+      { packet: { status: { want: [] }, fingerprints: { ranges: [{ after: '', upTo: undefined }] } } },
+    ]);
     const differing = {
       salt: 1,
       ranges: NAMES.map((upTo, at) => ({ after: NAMES[at - 1] ?? '', upTo, fingerprint: 0 })),
     };
     const listed = new Set<string>();
     for (let period = 0; period < 20; period++) {
-      node.wait(1_000).receive(a, fingerprintStatus(differing, Capability.bundles));
+      node.wait(1_000).receive(a, fingerprintPacket(differing, Capability.bundles));
       for (const { status: part } of node.takeStatuses())
         for (const { identifier } of part.want) listed.add(identifier);
     }

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { Capability, type HistoryRange, historyStatus, type Packet, rumor } from '../../src/core/protocol/packet.js';
+import { Capability, type HistoryRange, historyPacket, type Packet, rumor } from '../../src/core/protocol/packet.js';
 import { gapOf } from '../../src/core/rumors/log.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
@@ -63,7 +63,7 @@ function range(firstId: number, nextId: number): HistoryRange[] {
 /** Makes `from` repeat a history start until the node has stopped waiting for its other neighbors. */
 function claimStart(node: NodeHarness, from: Peer, ranges: HistoryRange[]): NodeHarness {
   for (let second = 0; second < 7; second++)
-    node.receive(from, historyStatus('start', ranges, CAPABILITIES)).wait(1_000);
+    node.receive(from, historyPacket('start', ranges, CAPABILITIES)).wait(1_000);
   return node;
 }
 
@@ -162,8 +162,8 @@ describe('history', () => {
   test('a neighbor that offers the missing ID delays the gap, but not forever', () => {
     const node = extended({ peers: [a, b] });
     const round = (): void => {
-      node.receive(a, historyStatus('start', range(5, 9), CAPABILITIES));
-      node.receive(b, historyStatus('offer', range(1, 9), CAPABILITIES)).wait(1_000);
+      node.receive(a, historyPacket('start', range(5, 9), CAPABILITIES));
+      node.receive(b, historyPacket('offer', range(1, 9), CAPABILITIES)).wait(1_000);
     };
     for (let second = 0; second < 59; second++) round();
     expect(idsOf(node)).toEqual([]);
@@ -178,7 +178,9 @@ describe('history', () => {
     const restarted = extended({ storage: storage.restart() }).receive(a, rumor('Ann', 2, 'late'));
     expect(idsOf(restarted)).toEqual([1, '2-4 unavailable', 5]);
     restarted.clear().receive(a, { ...vector('Ann', 2), capabilities: CAPABILITIES });
-    expect(restarted.takeSent()).toMatchObject([{ packet: { history: { kind: 'offer', ranges: range(5, 6) } } }]);
+    expect(restarted.takeSent()).toMatchObject([
+      { packet: { content: { history: { kind: 'offer', ranges: range(5, 6) } } } },
+    ]);
   });
 
   test.each([
@@ -206,7 +208,7 @@ describe('history', () => {
       range(5, 6).map((each) => ({ ...each, origin: '' })),
       Array.from({ length: 33 }, () => range(5, 6)).flat(),
     ];
-    const node = extended().receive(a, ...malformed.map((ranges) => historyStatus('offer', ranges, CAPABILITIES)));
+    const node = extended().receive(a, ...malformed.map((ranges) => historyPacket('offer', ranges, CAPABILITIES)));
     expect(dropsOf(node)).toEqual(malformed.map(() => 'bad-status'));
   });
 });

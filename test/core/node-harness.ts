@@ -5,11 +5,13 @@ import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
 import {
+  isStatusPacket,
   type Packet,
   type Rumor,
   rumor,
   type Status,
   status,
+  statusOf,
   type Want,
   want,
 } from '../../src/core/protocol/packet.js';
@@ -172,15 +174,18 @@ export class NodeHarness {
     return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' ? [{ rumor: packet, to }] : []));
   }
 
+  /** Returns the Statuses that a course node would see in the packets sent since the last call. */
   takeStatuses(): readonly { readonly status: Status; readonly to: Peer }[] {
-    return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'status' ? [{ status: packet, to }] : []));
+    return this.takeSent().flatMap(({ packet, to }) =>
+      isStatusPacket(packet) ? [{ status: statusOf(packet), to }] : [],
+    );
   }
 
-  /** Returns the packets of one kind sent since the last call and discards all other packets. */
+  /** Returns the packets of one kind sent since the last call, without introductions, and discards all others. */
   takePackets<K extends Packet['kind']>(kind: K): readonly SentPacket<Extract<Packet, { kind: K }>>[] {
-    return this.takeSent().filter(
-      (sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind,
-    );
+    return this.takeSent()
+      .map(({ packet, to }): SentPacket => ({ packet: packet.kind === 'introduction' ? packet.content : packet, to }))
+      .filter((sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind);
   }
 
   /** Returns the events of the given kinds since the last call and discards all other events. */

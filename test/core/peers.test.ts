@@ -5,10 +5,10 @@ import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
-  addressValidationStatus,
   Capability,
   dataReply,
   dataRequest,
+  LISTED_ORIGINS,
   rumor,
   searchRequest,
   status,
@@ -104,7 +104,7 @@ test('anti-entropy rarely chooses a discovered peer that has been silent for man
 
 test("listPeers reports each peer's last receive time and dialect", () => {
   const node = new NodeHarness({ peers: [a, b] }).wait(70).receive(a, vector());
-  node.receive(c, { ...vector(), route: '' });
+  node.receive(c, { ...vector(), dialect: 'reference' });
   const states = node.node.listPeers().map(({ heardAt, dialect }) => [heardAt, dialect]);
   expect(states).toEqual([
     [70, 'course'],
@@ -281,9 +281,15 @@ describe('the anti-amplification limit', () => {
      */
     function sentAfter(answer: (challenge: number) => number): readonly string[] {
       const node = guardedNode({ extensions: 1 }).receive(unvalidated, { ...bundles, want: vector('Ann', 21).want });
-      const challenge = node.takeStatuses()[0]?.status.challenge ?? 0;
+      const challenge = node.takePackets('challenge')[0]?.packet.challenge ?? 0;
       expect(challenge).toBeGreaterThan(0);
-      node.wait(1).receive(unvalidated, addressValidationStatus(undefined, answer(challenge), Capability.bundles));
+      node
+        .wait(1)
+        .receive(unvalidated, {
+          kind: 'challengeResponse',
+          response: answer(challenge),
+          status: status([], LISTED_ORIGINS, Capability.bundles),
+        });
       return sentTo(node.wait(1).clear().receive(unvalidated, bundles));
     }
 
@@ -297,11 +303,14 @@ describe('the anti-amplification limit', () => {
   });
 
   test('a node echoes an address validation challenge from a peer', () => {
-    const node = new NodeHarness({ peers: [configuredPeer], settings: { extensions: 1 } }).receive(
-      configuredPeer,
-      addressValidationStatus(7, undefined, Capability.bundles),
-    );
-    expect(node.takeStatuses()).toMatchObject([{ to: configuredPeer, status: { response: 7, want: [] } }]);
+    const node = new NodeHarness({ peers: [configuredPeer], settings: { extensions: 1 } }).receive(configuredPeer, {
+      kind: 'challenge',
+      challenge: 7,
+      status: status([], LISTED_ORIGINS, Capability.bundles),
+    });
+    expect(node.takeSent()).toMatchObject([
+      { to: configuredPeer, packet: { kind: 'challengeResponse', response: 7, status: { want: [] } } },
+    ]);
   });
 });
 

@@ -7,7 +7,7 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   Capability,
   type Fingerprints,
-  fingerprintStatus,
+  fingerprintPacket,
   LISTED_ORIGINS,
   type Rumor,
   rumor,
@@ -96,24 +96,24 @@ describe('reconciliation of version vectors with 5,000 origins', () => {
     }
     first.wait(first.node.nextAntiEntropy - first.now);
     const sent = first.takeSent().map(({ packet }) => packet);
-    expect(sent).toMatchObject([{ kind: 'status', fingerprints: undefined }]);
+    expect(sent).toMatchObject([{ kind: 'status' }]);
     expect(second.receive(a, ...sent).takeRumors()).toEqual([]);
   });
 
   test('version vector fingerprints use a new salt in each anti-entropy period, so crafted origin names cannot hide a difference', () => {
     const node = nodeWithOrigins(NAMES, b);
-    const sent = node.wait(20_000).takeStatuses();
-    expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.salt)).size).toBe(sent.length);
-    expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.ranges[0]?.fingerprint)).size).toBe(
+    const sent = node.wait(20_000).takePackets('fingerprints');
+    expect(sent.length).toBeGreaterThan(1);
+    expect(new Set(sent.map(({ packet: { fingerprints } }) => fingerprints.salt)).size).toBe(sent.length);
+    expect(new Set(sent.map(({ packet: { fingerprints } }) => fingerprints.ranges[0]?.fingerprint)).size).toBe(
       sent.length,
     );
   });
 });
 
 test('a small version vector is sent in full instead of as a fingerprint', () => {
-  const [{ status: sent } = { status: undefined }] = nodeWithOrigins(NAMES.slice(0, 50), b).wait(1_000).takeStatuses();
-  expect(sent?.want).toHaveLength(50);
-  expect(sent?.fingerprints).toBeUndefined();
+  const [sent] = nodeWithOrigins(NAMES.slice(0, 50), b).wait(1_000).takePackets('status');
+  expect(sent?.packet.want).toHaveLength(50);
 });
 
 describe('forged fingerprints', () => {
@@ -129,10 +129,10 @@ describe('forged fingerprints', () => {
   test('a node sends a limited number of replies per anti-entropy period to a peer that forges version vector fingerprints', () => {
     const node = nodeWithOrigins(NAMES, b);
     for (let salt = 0; salt < 100; salt++)
-      node.receive(b, fingerprintStatus(forgedFingerprints(salt), Capability.bundles));
+      node.receive(b, fingerprintPacket(forgedFingerprints(salt), Capability.bundles));
     const part = DEFAULT_SETTINGS.maxStatusPartBytes;
     expect(bytesTo(node)).toBeLessThan(3.2 * part);
-    node.receive(b, fingerprintStatus(forgedFingerprints(1), Capability.bundles));
+    node.receive(b, fingerprintPacket(forgedFingerprints(1), Capability.bundles));
     expect(bytesTo(node)).toBe(0);
   });
 
@@ -140,7 +140,7 @@ describe('forged fingerprints', () => {
     const node = nodeWithOrigins(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
-      node.wait(1_000).receive(b, fingerprintStatus(forgedFingerprints(period), Capability.bundles));
+      node.wait(1_000).receive(b, fingerprintPacket(forgedFingerprints(period), Capability.bundles));
       for (const { status: answer } of node.takeStatuses())
         for (const { identifier } of answer.want) listed.add(identifier);
     }
@@ -150,11 +150,10 @@ describe('forged fingerprints', () => {
   test('a node answers version vector fingerprints from an unvalidated peer only with an address validation challenge', () => {
     const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
     node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).clear();
-    node.receive(b, fingerprintStatus(forgedFingerprints(1), Capability.bundles));
+    node.receive(b, fingerprintPacket(forgedFingerprints(1), Capability.bundles));
     const [answer, ...more] = node.takeSent();
     expect(more).toEqual([]);
-    // The only reply is an address challenge.
-    expect(answer?.packet).toMatchObject({ kind: 'status', want: [], fingerprints: undefined });
+    expect(answer?.packet).toMatchObject({ kind: 'challenge', status: { want: [] } });
   });
 
   test("a node compares a peer's fingerprints at most 32 times per anti-entropy period, and never if the peer is unvalidated", () => {
@@ -172,7 +171,7 @@ describe('forged fingerprints', () => {
           .wait(time)
           .receive(
             b,
-            fingerprintStatus({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Capability.bundles),
+            fingerprintPacket({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Capability.bundles),
           );
       }
       return node.takeEvents('in-sync').length;
@@ -185,7 +184,7 @@ describe('forged fingerprints', () => {
   test('a node drops a version vector fingerprint whose range bounds exceed the maximum name length', () => {
     const node = nodeWithOrigins(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
-    node.receive(b, fingerprintStatus({ salt: 1, ranges }, Capability.bundles));
+    node.receive(b, fingerprintPacket({ salt: 1, ranges }, Capability.bundles));
     expect(dropsOf(node)).toEqual(['bad-name']);
   });
 });

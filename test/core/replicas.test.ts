@@ -8,6 +8,7 @@ import {
   Capability,
   LISTED_ORIGINS,
   type MessageRange,
+  type Packet,
   rumor,
   status,
   want,
@@ -19,16 +20,17 @@ const [a, b, c] = [peer(1), peer(2), peer(3)];
 const CAPABILITIES = Capability.bundles | Capability.routes;
 const range: MessageRange = { origin: 'Ann', firstId: 1, lastId: 3, digest: rangeDigest('x', 'z') };
 
-const receipt = (holder?: string, ranges = [range]) => ({
-  ...status([], LISTED_ORIGINS, CAPABILITIES),
-  receipt: { ranges, holder },
-});
+function receipt(holder?: string, ranges = [range]): Packet {
+  const fields = { ranges, status: status([], LISTED_ORIGINS, CAPABILITIES) };
+  return holder === undefined ? { kind: 'receiptRequest', ...fields } : { kind: 'receipt', holder, ...fields };
+}
 
 describe('ReceiptIssuer', () => {
   const open = (storage?: FakeDurableLog) =>
     new NodeHarness({ peers: [a], settings: { extensions: 1 }, ...(storage && { storage }) });
   const messages = (...texts: string[]) => texts.map((text, at) => rumor('Ann', at + 1, text));
-  const receiptsOf = (node: NodeHarness) => node.takeStatuses().flatMap((sent) => sent.status.receipt ?? []);
+  const receiptsOf = (node: NodeHarness) =>
+    node.takePackets('receipt').map(({ packet: { ranges, holder } }) => ({ ranges, holder }));
 
   test('a node without a disk confirms the messages that it has in memory', () => {
     const node = open().receive(a, ...messages('x', 'y', 'z'), receipt());
@@ -92,7 +94,9 @@ describe('ReplicaTracker', () => {
   test("a Peerster neighbor's acknowledgment does not count, but triggers a request for a receipt", () => {
     const { node, replicas } = open();
     node.clear().receive(a, status([want('Ann', 4)], ALL_ORIGINS, CAPABILITIES));
-    expect(node.takeStatuses()).toMatchObject([{ to: a, status: { receipt: { ranges: [range] } } }]);
+    expect(node.takeSent()).toMatchObject([
+      { to: a, packet: { content: { kind: 'receiptRequest', ranges: [range] } } },
+    ]);
     expect(replicas.count()).toBe(0);
   });
 
@@ -118,11 +122,6 @@ describe('ReplicaTracker', () => {
     const { node, replicas } = open();
     for (const from of [a, { host: '10.0.0.2', port: a.port }, b]) node.receive(from, vector('Ann', 4));
     expect(replicas.count()).toBe(2);
-    expect(
-      node
-        .wait(500)
-        .takeStatuses()
-        .filter((sent) => sent.status.receipt !== undefined),
-    ).toEqual([]);
+    expect(node.wait(500).takePackets('receiptRequest')).toEqual([]);
   });
 });

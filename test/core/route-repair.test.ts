@@ -154,17 +154,19 @@ describe('route repair limits', () => {
 
 describe('neighbor names', () => {
   test('routes follow a neighbor to the address from which it last sent a packet', () => {
-    const node = relay()
-      .receive(a, { ...SUPPORT, name: 'Ann' })
-      .wait(1);
-    expect(node.receive(outsider, { ...SUPPORT, name: 'Ann' }).node.routes.nextHop('Ann')).toBe(outsider);
+    const node = relay().receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT }).wait(1);
+    expect(
+      node
+        .receive(outsider, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
+        .node.routes.nextHop('Ann'),
+    ).toBe(outsider);
     expect(node.wait(1).receive(a, SUPPORT).node.routes.nextHop('Ann')).toBe(a);
   });
 
   test('routes stop following a neighbor once nodes without names have taken over both addresses', () => {
     const node = relay()
-      .receive(a, { ...SUPPORT, name: 'Ann' })
-      .receive(outsider, { ...SUPPORT, name: 'Ann' })
+      .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
+      .receive(outsider, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
       .receive(a, vector())
       .wait(1)
       .receive(outsider, vector());
@@ -173,9 +175,13 @@ describe('neighbor names', () => {
 
   test('a name from an unvalidated peer is ignored', () => {
     const node = relay({ amplificationLimit: 3 })
-      .receive(a, { ...SUPPORT, name: 'Ann' })
+      .receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
       .wait(1);
-    expect(node.receive(outsider, { ...SUPPORT, name: 'Ann' }).node.routes.nextHop('Ann')).toBe(a);
+    expect(
+      node
+        .receive(outsider, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT })
+        .node.routes.nextHop('Ann'),
+    ).toBe(a);
   });
 
   test('a node states its name only to Peerster nodes, and only until the names are known', () => {
@@ -185,10 +191,10 @@ describe('neighbor names', () => {
         .clear()
         .receive(to, rumor('Dan', id, 'x'))
         .wait(10)
-        .takeStatuses()
-        .find((each) => each.to === to)?.status.name;
+        .takeSent()
+        .flatMap((each) => (each.to === to && each.packet.kind === 'introduction' ? [each.packet.name] : []))[0];
     expect([nameSentTo(course, 1), nameSentTo(a, 2)]).toEqual([undefined, 'Me']);
-    node.receive(a, { ...SUPPORT, name: 'Ann' });
+    node.receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: SUPPORT });
     expect(nameSentTo(a, 3)).toBeUndefined();
   });
 });

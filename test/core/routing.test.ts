@@ -120,7 +120,7 @@ describe('routes learned from packets other than rumors', () => {
 });
 
 describe('route rumors from the reference implementation', () => {
-  const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), route: '' });
+  const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), dialect: 'reference' });
 
   test('a route rumor from the reference implementation creates a route to an unknown origin', () => {
     expect(routes(withReferencePeer().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
@@ -136,7 +136,7 @@ describe('route rumors from the reference implementation', () => {
 
   test('a duplicate or outdated route rumor from the reference implementation does not change the route', () => {
     const node = withReferencePeer()
-      .receive(b, { ...vector(), route: '' })
+      .receive(b, { ...vector(), dialect: 'reference' })
       .receive(a, rumor('Ref', 1, ''));
     expect(routes(node.receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
     expect(routes(node.receive(a, rumor('Ref', 1, 'x')).receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { STALL_TIMEOUT_MS, type Stall } from '../../src/core/delivery/stall-detector.js';
-import { historyStatus, type Packet, rumor, STANDARD_CAPABILITIES } from '../../src/core/protocol/packet.js';
+import { historyPacket, type Packet, rumor, STANDARD_CAPABILITIES } from '../../src/core/protocol/packet.js';
 import { StallLogger } from '../../src/node/logging/stall-logger.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
@@ -62,7 +62,7 @@ describe('stalled replication', () => {
   test('a node names discarded history as the cause if it may not skip on the word of a discovered peer', () => {
     const range = { origin: 'Ann', firstId: 5, nextId: 9, publishedAt: undefined };
     const harness = repeat(new NodeHarness({ settings: { extensions: 1 } }), SECONDS + 1, () => [
-      historyStatus('offer', [range], STANDARD_CAPABILITIES),
+      historyPacket('offer', [range], STANDARD_CAPABILITIES),
     ]);
     expect(harness.node.listStalls()).toMatchObject([{ origin: 'Ann', peerNextId: 9, cause: 'history-unavailable' }]);
   });

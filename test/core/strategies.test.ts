@@ -11,12 +11,13 @@ import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { IP_UDP_HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  addressValidationStatus,
   Capability,
+  LISTED_ORIGINS,
+  type Packet,
   type Rumor,
   rumor,
-  type Status,
   simple,
+  status,
   strategyCapabilityBits,
   strategyMessage,
 } from '../../src/core/protocol/packet.js';
@@ -423,15 +424,13 @@ describe('messages exchanged between custom strategies', () => {
     const greetings = node.takeSent();
     expect(greetings).toHaveLength(LIMITS.unvalidatedGreetingRate);
     for (const { packet } of greetings) expect(encodedSize(packet) + IP_UDP_HEADER_BYTES).toBeLessThanOrEqual(100);
-    const [{ packet, to }] = greetings as [{ packet: Status; to: Peer }];
-    node.receive(
-      to,
-      addressValidationStatus(
-        undefined,
-        packet.challenge,
-        strategyCapabilityBits(strategyHash(create.toString())) | Capability.bundles,
-      ),
-    );
+    const [{ packet, to }] = greetings as [{ packet: Extract<Packet, { kind: 'challenge' }>; to: Peer }];
+    const capabilities = strategyCapabilityBits(strategyHash(create.toString())) | Capability.bundles;
+    node.receive(to, {
+      kind: 'challengeResponse',
+      response: packet.challenge,
+      status: status([], LISTED_ORIGINS, capabilities),
+    });
     expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['strategyMessage', to]);
   });
 

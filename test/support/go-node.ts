@@ -2,11 +2,13 @@
 
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
+  isStatusPacket,
   type Packet,
   type Rumor,
   rumor,
   type Status,
   status,
+  statusOf,
   type Want,
   want,
 } from '../../src/core/protocol/packet.js';
@@ -82,11 +84,15 @@ export class GoNode {
     if (typeof packet === 'string' || packet.kind === 'bundle') return;
     if (!this.peers.includes(from)) this.peers.push(from);
     if (packet.kind === 'rumor') this.receiveRumor(packet, from);
-    if (packet.kind === 'status') this.receiveStatus(packet, from);
+    if (isStatusPacket(packet) && packet.kind !== 'routeRumorAck') this.receiveStatus(statusOf(packet), from);
   }
 
   private receiveRumor(one: Rumor, from: MemoryPeer): void {
-    if (this.options.reference && one.text === '') return this.send(status([], undefined, 0, one.origin), from);
+    if (this.options.reference && one.text === '')
+      return this.send(
+        { kind: 'routeRumorAck', origin: one.origin, status: status([], undefined, 0, 'reference') },
+        from,
+      );
     const isNew = one.id === this.nextId(one.origin);
     if (isNew) this.storeRumor(one);
     this.sendStatus(from);
@@ -94,7 +100,6 @@ export class GoNode {
   }
 
   private receiveStatus(received: Status, from: MemoryPeer): void {
-    if (received.route) return;
     const nextIds = new Map(received.want.map(({ identifier, nextId }) => [identifier, Math.max(nextId, 1)]));
     const acknowledged = this.inFlight.filter(
       (one) => one.to === from && one.rumor.id < (nextIds.get(one.rumor.origin) ?? 1),
@@ -133,7 +138,7 @@ export class GoNode {
   private sendStatus(to: MemoryPeer | undefined): void {
     if (to === undefined) return;
     const wants: Want[] = [...this.rumors].map(([origin, rumors]) => want(origin, rumors.length + 1));
-    this.send(status(wants, undefined, 0, this.options.reference ? '' : undefined), to);
+    this.send(status(wants, undefined, 0, this.options.reference ? 'reference' : 'course'), to);
   }
 
   /** Sends a route rumor to every peer. The rumor carries the next ID but does not consume it. */

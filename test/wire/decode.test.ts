@@ -62,9 +62,11 @@ describe('decoding of unknown fields', () => {
 describe('decoding of reordered and repeated fields', () => {
   test('decode accepts fields in any order', () => {
     expect(read(field('12', '1a0548656c6c6f 1001 0a0141'))).toMatchObject({ origin: 'A', id: 1, text: 'Hello' });
-    expect(read(field('1a', '120141', field('0a', '1002 0a03414243')))).toEqual(
-      status([want('ABC', 2)], ALL_ORIGINS, 0, 'A'),
-    );
+    expect(read(field('1a', '120141', field('0a', '1002 0a03414243')))).toEqual({
+      kind: 'routeRumorAck',
+      origin: 'A',
+      status: status([want('ABC', 2)], ALL_ORIGINS, 0, 'reference'),
+    });
   });
   test('decode uses the last value of a scalar field that occurs twice', () =>
     expect(read(field('12', '0a0141 1001 1002'))).toMatchObject({ id: 2 }));
@@ -132,7 +134,7 @@ describe('decoding of the chunk lists in search results', () => {
 describe('decoding of Status packets', () => {
   test('decode distinguishes an absent route field in a Status packet from an empty route field', () => {
     expect(read('1a00')).toEqual(status([]));
-    expect(read('1a021200')).toEqual(status([], ALL_ORIGINS, 0, ''));
+    expect(read('1a021200')).toEqual(status([], ALL_ORIGINS, 0, 'reference'));
   });
   test('decode reads the "capabilities", "range" and "listed" fields of a Status packet', () => {
     expect(read('1a03 800101')).toEqual(status([], ALL_ORIGINS, 1));
@@ -252,5 +254,37 @@ describe('DecodeCache', () => {
     const cache = new DecodeCache();
     const read = () => cache.read(encode(rumor('A', 1, 'a text that many nodes keep'), 'course'), 'course');
     expect(read()).toBe(read());
+  });
+});
+
+describe('the purposes of a StatusPacket', () => {
+  const PURPOSES = [
+    ['routeRumorAck', '120141'],
+    ['capabilityQuery', '800110'],
+    ['poll', '980101'],
+    ['challenge', '980102'],
+    ['pollReply', 'a00101'],
+    ['challengeResponse', 'a00102'],
+    ['fingerprints', 'aa0100'],
+    ['history', 'f20100'],
+    ['receiptRequest', '9a0200'],
+    ['receipt', '9a0203120141'],
+  ] as const;
+
+  test.each(PURPOSES)('decode returns a %s packet with the version vector that a course node sees', (kind, hex) => {
+    const packet = { kind, status: { want: [want('A', 2)], capabilities: 0 } };
+    const entry = field('0a', '0a0141 1002');
+    expect(read(field('1a', entry, hex))).toMatchObject(packet);
+    expect(read(field('1a', entry, hex, 'b2010142'))).toMatchObject({
+      kind: 'introduction',
+      name: 'B',
+      content: packet,
+    });
+  });
+
+  test('decode rejects a StatusPacket with two purposes', () => {
+    for (const [, first] of PURPOSES)
+      for (const [, second] of PURPOSES.filter(([, hex]) => hex.slice(0, 2) !== first.slice(0, 2)))
+        expect(read(field('1a', first, second))).toBe('bad-status');
   });
 });

@@ -171,7 +171,7 @@ export class Delivery {
   onStatus(status: Status, from: Peer, policy?: StatusPolicy): readonly Rumor[] {
     const neighbor = this.parts.peers.find(from);
     if (neighbor === undefined) return [];
-    const acknowledged = status.route ? this.onRouteAck(status.route, neighbor) : this.repair(status, neighbor, policy);
+    const acknowledged = this.repair(status, neighbor, policy);
     if (neighbor.session !== undefined) this.sender.closeIfIdle(neighbor.session);
     return acknowledged;
   }
@@ -180,12 +180,15 @@ export class Delivery {
    * Processes the acknowledgment of a route rumor from a peer that uses the reference dialect. Such an acknowledgment
    * contains only the origin's name (D4 in docs/reference/protocol.md). Returns the acknowledged rumors.
    */
-  private onRouteAck(name: string, { session }: Neighbor): readonly Rumor[] {
+  onRouteRumorAck(name: string, from: Peer): readonly Rumor[] {
+    const session = this.parts.peers.find(from)?.session;
     const origin = this.parts.rumors.find(name);
     const transfer = origin && session?.transfers.get(origin);
     if (session === undefined || transfer === undefined) return [];
     const firstMessage = transfer.inFlight.findIndex(({ rumor }) => rumor.text !== '');
-    return session.takeInFlight(transfer, firstMessage < 0 ? undefined : firstMessage);
+    const acknowledged = session.takeInFlight(transfer, firstMessage < 0 ? undefined : firstMessage);
+    this.sender.closeIfIdle(session);
+    return acknowledged;
   }
 
   private repair(status: Status, neighbor: Neighbor, policy: StatusPolicy | undefined): readonly Rumor[] {

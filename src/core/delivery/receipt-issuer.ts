@@ -24,7 +24,7 @@ export class ReceiptIssuer {
     if (peers.isUnvalidated(from)) return;
     const ranges = requested.filter((range) => this.has(range));
     if (ranges.length === 0) return;
-    const receipt = { ...vector.withEntries([]), receipt: { ranges, holder: context.name } };
+    const receipt = { kind: 'receipt', ranges, holder: context.name, status: vector.withEntries([]) } as const;
     if (durable === undefined || durable.persistedEnd >= next) return void context.outbox.send(receipt, from);
     if (durable.full !== undefined || this.waitingCount >= MAX_WAITING_RECEIPTS)
       return context.outbox.emit({ kind: 'dropped', reason: 'busy', from, bytes: 0 });

@@ -15,7 +15,7 @@ import type { Timer } from '../protocol/timers.js';
 import type { NodeComponents } from './components.js';
 import type { Delivery } from './delivery.js';
 import { ReceiptIssuer } from './receipt-issuer.js';
-import { challengeStatusFor, DEFAULT_ADDRESS_CHALLENGE } from './statuses.js';
+import { challengeStatusFor } from './statuses.js';
 
 /** A caller's wait for replicas. */
 export interface ReplicaRequest {
@@ -158,21 +158,18 @@ export class ReplicaTracker implements Timer {
   }
 
   /**
-   * Asks the neighbors for their state and for receipts. The tree strategy delays its acknowledgments, so the poll is
-   * an address challenge, which is answered immediately. Course nodes are skipped, because they acknowledge each offer.
+   * Asks the neighbors for their state and for receipts. The tree strategy delays its acknowledgments, but a poll is
+   * answered immediately. Course nodes are skipped, because they acknowledge each offer.
    */
   private poll(ranges: readonly MessageRange[]): void {
     const { peers, vector, context } = this.parts;
     const origins = ranges.length === 0 ? [context.origin] : [...new Set(ranges.map(({ origin }) => origin))];
-    const challenge = {
-      ...vector.withEntries(origins.map((origin) => want(origin, this.node.nextId(origin)))),
-      challenge: DEFAULT_ADDRESS_CHALLENGE,
-    };
+    const status = vector.withEntries(origins.map((origin) => want(origin, this.node.nextId(origin))));
     for (const peer of peers.all) {
       if (ranges.length === 0 && this.reported.has(peer)) continue;
       // The reply of an unknown peer reveals whether the peer supports polling.
       if (!peers.isDialectKnown(peer)) context.outbox.send(challengeStatusFor(this.parts, peer), peer);
-      else if (peers.hasCapability(peer, Capability.bundles)) context.outbox.send(challenge, peer);
+      else if (peers.hasCapability(peer, Capability.bundles)) context.outbox.send({ kind: 'poll', status }, peer);
       if (this.issuesReceipts(peer)) this.requestReceipts(ranges, peer);
     }
   }
@@ -180,8 +177,8 @@ export class ReplicaTracker implements Timer {
   private requestReceipts(ranges: readonly MessageRange[], peer: Peer): void {
     const { context, vector } = this.parts;
     for (let at = 0; at < ranges.length; at += MAX_RECEIPT_RANGES) {
-      const receipt = { ranges: ranges.slice(at, at + MAX_RECEIPT_RANGES), holder: undefined };
-      context.outbox.send({ ...vector.withEntries([]), receipt }, peer);
+      const batch = ranges.slice(at, at + MAX_RECEIPT_RANGES);
+      context.outbox.send({ kind: 'receiptRequest', ranges: batch, status: vector.withEntries([]) }, peer);
     }
   }
 }

@@ -9,7 +9,7 @@ import type { Peers } from '../peers/peers.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
-import type { HistoryRange, Rumor, Status, TreeStatus } from '../protocol/packet.js';
+import { type HistoryRange, type Rumor, type StatusContent, statusOf, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
@@ -95,14 +95,13 @@ export class StallDetector {
   constructor(private readonly parts: StallComponents) {}
 
   /** Records the IDs that a peer reports. An unvalidated peer is ignored because its address may be spoofed. */
-  onReport(report: Status | TreeStatus, from: Peer): void {
+  onReport(report: StatusContent | TreeStatus, from: Peer): void {
     const { peers, context } = this.parts;
     if (peers.isUnvalidated(from)) return;
     if (context.now - this.updatedAt >= LAG_UPDATE_INTERVAL_MS) this.update(context.now);
-    if (report.kind === 'status')
-      for (const { identifier, nextId } of report.want) this.compare(identifier, nextId, from);
-    else for (const { origin, nextId } of report.entries) this.compare(origin, nextId, from);
-    if (report.kind === 'status' && report.history?.kind === 'offer')
+    if (report.kind === 'tree') for (const { origin, nextId } of report.entries) this.compare(origin, nextId, from);
+    else for (const { identifier, nextId } of statusOf(report).want) this.compare(identifier, nextId, from);
+    if (report.kind === 'history' && report.history.kind === 'offer')
       for (const range of report.history.ranges) this.onOffer(range, from);
   }
 

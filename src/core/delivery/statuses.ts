@@ -5,10 +5,11 @@ import type { Peer } from '../protocol/context.js';
 import {
   Capability,
   type HistoryRange,
-  historyStatus,
+  historyPacket,
   MAX_HISTORY_RANGES,
   type Rumor,
   type Status,
+  type StatusContent,
 } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
@@ -22,12 +23,14 @@ export function fullStatusFor(parts: NodeComponents, peer: Peer, first: readonly
 }
 
 /**
- * Returns a Status with the version vector and a challenge, which is a number for the peer to echo. A peer that
- * supports extensions replies immediately, and its reply reveals its capabilities. Other implementations ignore the
- * challenge (X11 in docs/reference/protocol.md).
+ * Returns an address challenge if one is due, and otherwise a poll. A peer that supports extensions replies
+ * immediately, which reveals its capabilities. Other implementations see only the version vector (X11 in
+ * docs/reference/protocol.md).
  */
-export function challengeStatusFor(parts: NodeComponents, peer: Peer): Status {
-  return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_ADDRESS_CHALLENGE };
+export function challengeStatusFor(parts: NodeComponents, peer: Peer): StatusContent {
+  const status = fullStatusFor(parts, peer);
+  const challenge = parts.peers.challengeFor(peer);
+  return challenge === undefined ? { kind: 'poll', status } : { kind: 'challenge', challenge, status };
 }
 
 /**
@@ -58,7 +61,7 @@ export function offerHistory(parts: NodeComponents, origins: readonly Origin[], 
   const ranges = Array.from({ length: Math.min(origins.length, MAX_HISTORY_RANGES) }, (_, step) =>
     describeHistory(parts, (origins[(first + step) % origins.length] as Origin).name, 1, peer),
   );
-  context.outbox.send(historyStatus('offer', ranges, vector.capabilities), peer);
+  context.outbox.send(historyPacket('offer', ranges, vector.capabilities), peer);
 }
 
 /**
@@ -68,15 +71,8 @@ export function offerHistory(parts: NodeComponents, origins: readonly Origin[], 
 export function solicitStatus(parts: NodeComponents, peer: Peer): void {
   const status = fullStatusFor(parts, peer);
   const asksCapabilities = status.capabilities !== 0 && !parts.peers.isDialectKnown(peer);
-  const capabilities = status.capabilities | (asksCapabilities ? Capability.query : 0);
-  parts.context.outbox.send({ ...status, capabilities }, peer);
+  parts.context.outbox.send(asksCapabilities ? { kind: 'capabilityQuery', status } : status, peer);
 }
-
-/**
- * The challenge value to send when the only purpose is to get a reply. Any nonzero value works, because the response is
- * not checked.
- */
-export const DEFAULT_ADDRESS_CHALLENGE = 1;
 
 /** Maximum size of a Status that is cheap enough to send in response to every rumor, in bytes. */
 export const MAX_CHEAP_STATUS_BYTES = 4_096;

@@ -100,7 +100,7 @@ export class AntiEntropy implements Timer {
     const count = (this.unanswered.get(peer) ?? 0) + 1;
     this.unanswered.set(peer, count);
     if (count % LARGE_VECTORS_PER_QUERY !== 0) return;
-    context.outbox.send({ ...vector.withEntries([]), capabilities: vector.capabilities | Capability.query }, peer);
+    context.outbox.send({ kind: 'capabilityQuery', status: vector.withEntries([]) }, peer);
   }
 }
 

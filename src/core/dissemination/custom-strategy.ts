@@ -69,6 +69,10 @@ class CustomStrategy implements Dissemination {
     this.options.run(() => this.strategy.onStatus?.(status, from));
   }
 
+  onRouteRumorAck(origin: string, from: Peer): void {
+    this.delivery.onRouteRumorAck(origin, from);
+  }
+
   onStrategyMessage({ strategy, content }: StrategyMessage, from: Peer): boolean {
     if (strategy !== this.options.hash) return false;
     this.options.run(() => this.strategy.onMessage?.(content, from));

@@ -33,6 +33,8 @@ export interface Dissemination extends DeliveryListener {
   onKnown(rumor: Rumor, from: Peer): void;
   /** Called when a Status arrives from a peer. */
   onStatus(status: Status, from: Peer): void;
+  /** Called when a peer of the reference dialect acknowledges an origin's route rumor. */
+  onRouteRumorAck(origin: string, from: Peer): void;
   /** Called when a peer sends the control packet of the tree strategy. */
   onTreeStatus?(status: TreeStatus, from: Peer): void;
   /**

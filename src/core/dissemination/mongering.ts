@@ -69,6 +69,10 @@ export class Mongering implements Dissemination {
     for (const rumor of this.delivery.onStatus(status, from)) this.flipCoin(rumor, from);
   }
 
+  onRouteRumorAck(origin: string, from: Peer): void {
+    for (const rumor of this.delivery.onRouteRumorAck(origin, from)) this.flipCoin(rumor, from);
+  }
+
   onTimeout(rumor: Rumor, peer: Peer): void {
     this.flipCoin(rumor, peer, this.options.isPersistent);
   }

@@ -6,7 +6,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type Fingerprints, fingerprintStatus, type RangeFingerprint, type Status } from '../protocol/packet.js';
+import { type Fingerprints, fingerprintPacket, type RangeFingerprint, type StatusContent } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 
@@ -43,7 +43,7 @@ export class Reconciliation {
     const { context, vector } = this.parts;
     const salt = context.random.next();
     const whole = this.describe('', undefined, this.fingerprinter.find('', undefined), salt);
-    context.outbox.send(fingerprintStatus({ salt, ranges: [whole] }, vector.capabilities), peer);
+    context.outbox.send(fingerprintPacket({ salt, ranges: [whole] }, vector.capabilities), peer);
   }
 
   /**
@@ -86,7 +86,7 @@ export class Reconciliation {
       if (indices.to - indices.from <= MAX_LISTED_ORIGINS) addRange(small, range);
       else if (ranges.length + SUBRANGE_COUNT <= MAX_FINGERPRINTS) ranges.push(...this.split(range, indices, salt));
     }
-    if (ranges.length > 0) this.send(fingerprintStatus({ salt, ranges }, this.parts.vector.capabilities), to);
+    if (ranges.length > 0) this.send(fingerprintPacket({ salt, ranges }, this.parts.vector.capabilities), to);
     for (const range of small) if (!this.list(range, to)) return;
   }
 
@@ -118,7 +118,7 @@ export class Reconciliation {
   }
 
   /** Sends a reply and counts its size toward the peer's rate limit. Returns false if the reply was not sent. */
-  private send(reply: Status, to: Peer): boolean {
+  private send(reply: StatusContent, to: Peer): boolean {
     const { outbox } = this.parts.context;
     if (this.bytesLeft(to) <= 0 || !outbox.send(reply, to)) return false;
     this.charge(to, Math.max(MIN_COST_BYTES, outbox.sizeOf(reply)));

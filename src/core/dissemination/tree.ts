@@ -323,6 +323,10 @@ export class Tree implements Dissemination, StatusPolicy {
     for (const rumor of this.delivery.onStatus(message, from, policy)) this.continueMongering(rumor, from);
   }
 
+  onRouteRumorAck(origin: string, from: Peer): void {
+    for (const rumor of this.delivery.onRouteRumorAck(origin, from)) this.continueMongering(rumor, from);
+  }
+
   onTimeout(rumor: Rumor, peer: Peer): void {
     this.continueMongering(rumor, peer);
   }

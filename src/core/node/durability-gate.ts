@@ -9,7 +9,7 @@
 import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { PeersterError } from '../protocol/errors.js';
-import type { Packet, Status } from '../protocol/packet.js';
+import { isStatusPacket, type Packet, type Status, statusOf, withoutIntroduction } from '../protocol/packet.js';
 import type { DurableLog, LogEntry, RestoredOrigin } from '../rumors/log.js';
 
 interface DelayedPacket {
@@ -73,8 +73,13 @@ export class DurabilityGate implements DurableLog {
   send(packet: Packet, to: Peer): void {
     if (this.delayed === undefined || !revealsOwnData(packet, this.origin)) this.outbox.send(packet, to);
     else if (this.log.full === undefined) this.delayed.push({ packet, to });
-    else if (packet.kind === 'status' && packet.fingerprints === undefined && packet.history === undefined)
-      this.outbox.send(this.withoutUnsynced(packet), to);
+    else if (isStatusPacket(packet)) {
+      const content = withoutIntroduction(packet);
+      if (content.kind === 'fingerprints' || content.kind === 'history') return;
+      const status = this.withoutUnsynced(statusOf(content));
+      const synced = content.kind === 'status' ? status : { ...content, status };
+      this.outbox.send(packet.kind === 'introduction' ? { ...packet, content: synced } : synced, to);
+    }
   }
 
   private withoutUnsynced(status: Status): Status {
@@ -99,6 +104,10 @@ export class DurabilityGate implements DurableLog {
 
 /** Returns whether a packet may reveal an ID or a message of the node that publishes under `own`. */
 function revealsOwnData(packet: Packet, own: string): boolean {
+  if (packet.kind === 'introduction') return revealsOwnData(packet.content, own);
+  if (packet.kind === 'history') return packet.history.ranges.some(({ origin }) => origin === own);
+  if (isStatusPacket(packet))
+    return packet.kind === 'fingerprints' || statusOf(packet).want.some(({ identifier }) => identifier === own);
   switch (packet.kind) {
     case 'rumor':
       return packet.origin === own;
@@ -106,9 +115,6 @@ function revealsOwnData(packet: Packet, own: string): boolean {
       return packet.origin === nodeNameOf(own);
     case 'simple':
       return packet.originalName === nodeNameOf(own);
-    case 'status':
-      if (packet.history !== undefined) return packet.history.ranges.some(({ origin }) => origin === own);
-      return packet.fingerprints !== undefined || packet.want.some(({ identifier }) => identifier === own);
     case 'tree':
       return packet.entries.some(({ origin }) => origin === own);
     case 'strategyMessage':

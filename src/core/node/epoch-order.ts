@@ -9,11 +9,10 @@
 // Invariant: a node that has accepted the first message of an epoch has accepted or skipped the messages that it names.
 
 import type { NodeComponents } from '../delivery/components.js';
-import { DEFAULT_ADDRESS_CHALLENGE } from '../delivery/statuses.js';
 import type { Peer } from '../protocol/context.js';
 import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type PreviousEpoch, type Rumor, type Status, want } from '../protocol/packet.js';
+import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 
@@ -96,8 +95,8 @@ export class EpochOrder implements Timer {
   }
 
   /** Records the answer to a poll, which lists the neighbor's next ID for each origin that the poll asked about. */
-  onStatus({ want: wants, response }: Status, from: Peer): void {
-    if (response === undefined || this.held.size === 0 || !this.parts.peers.isValidated(from)) return;
+  onPollReply(wants: readonly Want[], from: Peer): void {
+    if (this.held.size === 0 || !this.parts.peers.isValidated(from)) return;
     const nextIds = new Map(wants.map(({ identifier, nextId }) => [identifier, nextId]));
     for (const message of this.held.values()) {
       const nextId = nextIds.get(message.previous);
@@ -139,7 +138,7 @@ export class EpochOrder implements Timer {
     if (waiting.length === 0) return;
     const { context, peers, vector } = this.parts;
     const wants = waiting.slice(0, MAX_STATUS_ENTRIES).map(({ previous, nextId }) => want(previous, nextId));
-    const poll = { ...vector.withEntries(wants), challenge: DEFAULT_ADDRESS_CHALLENGE };
+    const poll = { kind: 'poll', status: vector.withEntries(wants) } as const;
     const polled = new Set(waiting.map(({ from }) => from).filter((peer) => peers.has(peer)));
     for (let at = 0; at < peers.count && polled.size < MAX_POLLED_PEERS; at++) polled.add(peers.at(at));
     for (const peer of polled) context.outbox.send(poll, peer);

@@ -27,7 +27,7 @@ import {
   DECLINED_ID,
   type HistoryMessage,
   type HistoryRange,
-  historyStatus,
+  historyPacket,
   MAX_HISTORY_RANGES,
   type Want,
   want,
@@ -355,7 +355,7 @@ export class History implements Timer {
     const { context, vector } = this.parts;
     for (let first = 0; first < ranges.length; first += MAX_HISTORY_RANGES)
       context.outbox.send(
-        historyStatus(kind, ranges.slice(first, first + MAX_HISTORY_RANGES), vector.capabilities),
+        historyPacket(kind, ranges.slice(first, first + MAX_HISTORY_RANGES), vector.capabilities),
         to,
       );
   }

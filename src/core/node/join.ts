@@ -12,7 +12,7 @@ import type { NodeComponents } from '../delivery/components.js';
 import { solicitStatus } from '../delivery/statuses.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Capability, historyStatus, type Status, type Want } from '../protocol/packet.js';
+import { Capability, historyPacket, type Status, type StatusContent, statusOf, type Want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { History } from './history.js';
 
@@ -49,12 +49,14 @@ export class Join implements Timer {
     return true;
   }
 
-  onStatus(status: Status, from: Peer): void {
+  onStatus(packet: StatusContent, from: Peer): void {
     if (!this.isAwaited(from)) return;
     this.onContact();
-    if (this.history.isBelieved(from) && this.isNextPage(status)) return this.onPage(status, from);
+    const status = statusOf(packet);
+    const isVector = packet.kind === 'status' || packet.kind === 'capabilityQuery';
+    if (isVector && this.history.isBelieved(from) && this.isNextPage(status)) return this.onPage(status, from);
     // The first Status reveals the peer's capabilities, and an answered challenge lets the peer send a large reply.
-    if (status.challenge === undefined && this.greeted.has(from)) return;
+    if (packet.kind !== 'challenge' && packet.kind !== 'poll' && this.greeted.has(from)) return;
     this.greeted.add(from);
     this.request(from);
   }
@@ -73,8 +75,8 @@ export class Join implements Timer {
     return now - (this.startedAt ?? now);
   }
 
-  private isNextPage({ scope, route, challenge, response, capabilities, want }: Status): boolean {
-    if (route || challenge !== undefined || response !== undefined || scope.kind === 'listed') return false;
+  private isNextPage({ scope, capabilities, want }: Status): boolean {
+    if (scope.kind === 'listed') return false;
     // A current vector may include new messages, so it is used only if the peer cannot send a rewound one.
     if (scope.kind === 'all')
       return want.length === 0 || (capabilities & this.parts.vector.capabilities & Capability.history) === 0;
@@ -118,7 +120,7 @@ export class Join implements Timer {
     const isCapable =
       peers.hasCapability(peer, Capability.history) || (cluster !== undefined && vector.capabilities > 0);
     const age = Math.min(MAX_AGE_MS, Math.ceil(this.elapsed + Math.min(this.elapsed, MAX_TRANSIT_ALLOWANCE_MS)));
-    if (isCapable) context.outbox.send(historyStatus('list', [], vector.capabilities, this.after, age), peer);
+    if (isCapable) context.outbox.send(historyPacket('list', [], vector.capabilities, this.after, age), peer);
     else solicitStatus(this.parts, peer);
   }
 

@@ -12,7 +12,17 @@
 
 import type { Context, Peer } from '../protocol/context.js';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../protocol/limits.js';
-import { Capability, type Packet, type Rumor, type Status } from '../protocol/packet.js';
+import {
+  Capability,
+  isStatusPacket,
+  MIN_CHALLENGE,
+  type Packet,
+  type Rumor,
+  type Status,
+  type StatusContent,
+  statusOf,
+  withoutIntroduction,
+} from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -115,22 +125,24 @@ export class AmplificationLimiter {
       budget.bytes + this.settings.amplificationLimit * (bytes + IP_UDP_HEADER_BYTES),
       LIMITS.datagramBytes + IP_UDP_HEADER_BYTES,
     );
-    const isAnswer = packet.kind === 'status' && this.context.now - budget.heardAt < this.settings.ackTimeout;
+    const isAnswer = isStatusPacket(packet) && this.context.now - budget.heardAt < this.settings.ackTimeout;
     budget.unansweredStatuses = isAnswer ? Math.max(0, budget.unansweredStatuses - 1) : 0;
     budget.heardAt = this.context.now;
     budget.awaitsAck = false;
     if (packet.kind === 'dataRequest') budget.requests++;
-    if (packet.kind === 'status' && packet.response === undefined && bytes <= MAX_DEFERRED_STATUS_BYTES)
-      budget.status ??= packet;
+    if (!isStatusPacket(packet) || bytes > MAX_DEFERRED_STATUS_BYTES) return;
+    const { kind } = withoutIntroduction(packet);
+    if (kind !== 'challengeResponse' && kind !== 'pollReply' && kind !== 'routeRumorAck')
+      budget.status ??= statusOf(packet);
   }
 
   /**
-   * Checks whether `answer` echoes the challenge that was sent to the peer. If so, lifts the amplification limit and
+   * Checks whether `response` echoes the challenge that was sent to the peer. If so, lifts the amplification limit and
    * returns the peer's first Status, whose reply was deferred. Otherwise returns undefined.
    */
-  releaseDeferredStatus(answer: Status, from: Peer): Status | undefined {
+  releaseDeferredStatus(response: number, from: Peer): Status | undefined {
     const budget = this.budgets.get(from);
-    if (budget === undefined || answer.response === undefined || !this.isAcknowledgedBy(answer, from)) return undefined;
+    if (budget === undefined || response !== budget.challenge) return undefined;
     budget.bytes = Number.POSITIVE_INFINITY;
     return budget.status;
   }
@@ -182,8 +194,8 @@ export class AmplificationLimiter {
     else if (!this.isRequestedBlock(packet, budget)) return false;
     budget.awaitsAck ||= packet.kind === 'rumor';
     if (packet.kind === 'rumor' && budget.rumors.push(packet) > MAX_TRACKED_RUMORS) budget.rumors.shift();
-    if (packet.kind === 'status') budget.unansweredStatuses++;
-    if (packet.kind === 'status' && packet.challenge !== undefined) budget.challengedAt = this.context.now;
+    if (isStatusPacket(packet)) budget.unansweredStatuses++;
+    if (packet.kind === 'challenge' || packet.kind === 'poll') budget.challengedAt = this.context.now;
     return true;
   }
 
@@ -207,7 +219,7 @@ export class AmplificationLimiter {
     const budget = this.budgets.get(peer);
     if (budget === undefined || now - budget.challengedAt < this.settings.ackTimeout) return undefined;
     this.random ??= this.context.random.fork('challenges');
-    if (budget.challenge === 0) budget.challenge = 1 + this.random.below(MAX_CHALLENGE);
+    if (budget.challenge === 0) budget.challenge = Math.max(MIN_CHALLENGE, 1 + this.random.below(MAX_CHALLENGE));
     return budget.challenge;
   }
 
@@ -216,12 +228,15 @@ export class AmplificationLimiter {
    * or acknowledge a recently sent rumor. The acknowledged ID must match exactly, because an attacker who cannot see
    * the packets could otherwise just report a very high ID.
    */
-  isAcknowledgedBy({ response, route, want }: Status, from: Peer): boolean {
+  isAcknowledgedBy(packet: StatusContent, from: Peer): boolean {
     const budget = this.budgets.get(from);
     if (budget === undefined) return false;
     const { rumors, challenge } = budget;
-    if (response !== undefined) return response === challenge;
-    if (route) return rumors.some(({ origin, text }) => route === origin && text === '');
+    if (packet.kind === 'challengeResponse') return packet.response === challenge;
+    if (packet.kind === 'pollReply') return false;
+    if (packet.kind === 'routeRumorAck')
+      return rumors.some(({ origin, text }) => packet.origin === origin && text === '');
+    const { want } = statusOf(packet);
     return rumors.some(({ origin, id }) =>
       want.some(({ identifier, nextId }) => identifier === origin && nextId === id + 1),
     );

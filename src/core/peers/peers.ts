@@ -14,7 +14,16 @@
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { limitError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Capability, type Dialect, type Packet, type Status } from '../protocol/packet.js';
+import {
+  Capability,
+  type Dialect,
+  isStatusPacket,
+  type Packet,
+  type Status,
+  type StatusPacket,
+  statusOf,
+  withoutIntroduction,
+} from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { AmplificationLimiter } from './amplification-limiter.js';
@@ -78,7 +87,7 @@ export class Peers extends PeerTable {
     if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
     else if (now - neighbor.heardAt > this.absenceThreshold) neighbor.set(NeighborFlag.returned, true);
     neighbor.heardAt = now;
-    neighbor.set(NeighborFlag.gossiping, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
+    neighbor.set(NeighborFlag.gossiping, packet.kind === 'rumor' || isStatusPacket(packet) || packet.kind === 'tree');
     this.limiter?.onPacket(packet, bytes, peer);
   }
 
@@ -99,7 +108,7 @@ export class Peers extends PeerTable {
     // An outage says nothing about the peer's usual rate.
     if (silence > MIN_STATUS_GAP_MS && this.reachability(neighbor, now) === 'unreachable')
       neighbor.statusRate = startRate(now);
-    else if (packet.kind === 'status' && !isAwaited && this.isUnsolicited(packet, neighbor, silence))
+    else if (isStatusPacket(packet) && !isAwaited && this.isUnsolicited(packet, neighbor, silence))
       neighbor.statusRate = addSample(neighbor.statusRate, now);
     if (isAwaited) neighbor.respondedAt = now;
     neighbor.awaitedSince = undefined;
@@ -109,13 +118,15 @@ export class Peers extends PeerTable {
    * Returns whether a Status that follows `silence` milliseconds without packets was sent by the peer's anti-entropy
    * timer. In case of doubt the result is false, because too few samples only delay the detection of a failure.
    */
-  private isUnsolicited({ scope, fingerprints }: Status, neighbor: Neighbor, silence: number): boolean {
+  private isUnsolicited(packet: StatusPacket, neighbor: Neighbor, silence: number): boolean {
     const { now } = this.context;
-    if (scope.kind === 'listed' && fingerprints === undefined) return false;
+    const { scope } = statusOf(packet);
+    const hasFingerprints = withoutIntroduction(packet).kind === 'fingerprints';
+    if (scope.kind === 'listed' && !hasFingerprints) return false;
     // With rumor mongering, any rumor can trigger a full Status. With trees, only a rumor that is sent to the peer can.
     if (!neighbor.supports(Capability.trees)) return silence > MIN_STATUS_GAP_MS && now >= this.busyUntil;
     if (now - neighbor.respondedAt < RUMOR_ECHO_MS) return false;
-    return silence > MIN_STATUS_GAP_MS || (scope.kind !== 'range' && fingerprints === undefined);
+    return silence > MIN_STATUS_GAP_MS || (scope.kind !== 'range' && !hasFingerprints);
   }
 
   reachability(neighbor: Neighbor | undefined, now: number): Reachability {
@@ -197,11 +208,11 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Checks whether `status` correctly answers an address challenge. If so, lifts the amplification limit and returns
+   * Checks whether `response` echoes the peer's address challenge. If so, lifts the amplification limit and returns
    * the peer's first Status, whose reply was deferred. Otherwise returns undefined.
    */
-  releaseDeferredStatus(status: Status, from: Peer): Status | undefined {
-    return this.limiter?.releaseDeferredStatus(status, from);
+  releaseDeferredStatus(response: number, from: Peer): Status | undefined {
+    return this.limiter?.releaseDeferredStatus(response, from);
   }
 
   /** Returns the address challenge to send to a peer now, or undefined if no challenge is due. */
@@ -236,31 +247,33 @@ export class Peers extends PeerTable {
     this.find(peer)?.set(NeighborFlag.new | NeighborFlag.returned, false);
   }
 
-  /** Updates a peer's dialect, capabilities and validation state from its Status. Call `onPacket` first. */
-  updateFromStatus(status: Status, from: Peer): void {
-    if (this.limiter?.isAcknowledgedBy(status, from)) this.markValidated(from);
+  /** Updates a peer's dialect, capabilities, name and validation state. Call `onPacket` first. */
+  updateFromStatus(packet: StatusPacket, from: Peer): void {
+    const status = statusOf(packet);
+    if (this.limiter?.isAcknowledgedBy(withoutIntroduction(packet), from)) this.markValidated(from);
     const neighbor = this.find(from);
     if (neighbor === undefined) return;
     const announced = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
     neighbor.capabilities = announced | this.assumedCapabilities;
-    neighbor.dialect = status.route === undefined || this.assumedCapabilities !== 0 ? 'course' : 'reference';
-    if (status.wantsName) neighbor.set(NeighborFlag.wantsName, true);
+    neighbor.dialect = this.assumedCapabilities === 0 ? status.dialect : 'course';
+    const introduction = packet.kind === 'introduction' ? packet : undefined;
+    if (introduction?.wantsName) neighbor.set(NeighborFlag.wantsName, true);
     if (!neighbor.supports(Capability.routes)) neighbor.name = undefined;
-    else if (status.name !== undefined && !this.isUnvalidated(from)) this.setName(neighbor, status.name);
+    else if (introduction?.name !== undefined && !this.isUnvalidated(from)) this.setName(neighbor, introduction.name);
   }
 
   /**
    * Adds this node's name to a Status if the recipient has asked for it, or if this node has yet to learn the
    * recipient's name (X24). Names travel only in Statuses that are sent anyway, so the exchange costs no datagrams.
    */
-  withName(status: Status, to: Peer): Status {
+  withName(status: StatusPacket, to: Peer): StatusPacket {
     const neighbor = this.find(to);
     if (neighbor === undefined || !neighbor.supports(Capability.routes)) return status;
     const wantsName = neighbor.name === undefined;
     if ((!wantsName && !neighbor.is(NeighborFlag.wantsName)) || this.isUnvalidated(to)) return status;
     if (this.context.outbox.sizeOf(status) > LIMITS.datagramBytes - MAX_NAME_FIELDS_BYTES) return status;
     neighbor.set(NeighborFlag.wantsName, false);
-    return { ...status, name: this.context.name, wantsName };
+    return { kind: 'introduction', name: this.context.name, wantsName, content: withoutIntroduction(status) };
   }
 
   /**

@@ -12,7 +12,7 @@ import type { MemberUpdate } from './member.js';
 export type Packet =
   | SimpleMessage
   | Rumor
-  | Status
+  | StatusPacket
   | TreeStatus
   | StrategyMessage
   | MemberUpdate
@@ -139,36 +139,51 @@ export interface Status {
   readonly scope: StatusScope;
   /** The `Capability` bits that the sender announces, or 0 if the sender supports no extensions. */
   readonly capabilities: number;
-  /**
-   * Protobuf field 2, which only nodes of the reference dialect set. A non-empty value names an origin and acknowledges
-   * that origin's route rumor.
-   */
-  readonly route: string | undefined;
-  /** A number for address validation. The receiver proves its address by echoing the number in `response`. */
-  readonly challenge: number | undefined;
-  /** The echo of a received `challenge`, or undefined if this Status does not answer a challenge. */
-  readonly response: number | undefined;
-  /**
-   * Hashes of the sender's version vector, sent instead of the entries if the vector is large. Sent only to peers that
-   * announced `Capability.bundles`.
-   */
-  readonly fingerprints: Fingerprints | undefined;
-  /** The sender's name. Sent only to peers that announced `Capability.routes`, until they have learned the name. */
-  readonly name: string | undefined;
-  /** Whether the sender asks the receiver to include its name in its next Status. */
-  readonly wantsName: boolean;
-  /** A receipt or a request for one. Sent only to peers that announced `Capability.routes`. */
-  readonly receipt: Receipt | undefined;
-  /** Replaces the version vector. Sent only to peers that announced `Capability.history`. */
-  readonly history: HistoryMessage | undefined;
+  readonly dialect: Dialect;
 }
 
-/** A confirmation that a node has stored messages, or a request for such a confirmation. */
-export interface Receipt {
-  readonly ranges: readonly MessageRange[];
-  /** Name of the node that has stored the messages, or undefined in a request. */
-  readonly holder: string | undefined;
+/**
+ * A packet that travels in the same protobuf message as a Status but has another purpose. `status` is the part that a
+ * course node sees. It states the sender's capabilities, and covers no origins unless the kind says otherwise.
+ */
+type StatusExtension = {
+  readonly status: Status;
+} & /** Asks a peer to prove its address by echoing a number. A peer of unknown kind also gets the version vector. */
+(
+  | { readonly kind: 'challenge'; readonly challenge: number }
+  | { readonly kind: 'challengeResponse'; readonly response: number }
+  /** Asks for an immediate reply with the peer's entries for the origins that `status` lists. */
+  | { readonly kind: 'poll' }
+  | { readonly kind: 'pollReply' }
+  /** Asks a peer to announce its capabilities immediately. `status` is an ordinary version vector. */
+  | { readonly kind: 'capabilityQuery' }
+  /** Replaces a large version vector. Sent only to peers that announced `Capability.bundles`. */
+  | { readonly kind: 'fingerprints'; readonly fingerprints: Fingerprints }
+  /** Asks a peer to confirm that it has stored messages. Sent only to peers that announced `Capability.routes`. */
+  | { readonly kind: 'receiptRequest'; readonly ranges: readonly MessageRange[] }
+  | { readonly kind: 'receipt'; readonly ranges: readonly MessageRange[]; readonly holder: string }
+  /** Sent only to peers that announced `Capability.history`. */
+  | { readonly kind: 'history'; readonly history: HistoryMessage }
+  /** Acknowledges an origin's route rumor. Only nodes of the reference dialect send it. */
+  | { readonly kind: 'routeRumorAck'; readonly origin: string }
+);
+
+export type StatusContent = Status | StatusExtension;
+
+/** The sender's name, added to a packet that is sent anyway. Sent only to peers that announced `Capability.routes`. */
+export interface Introduction {
+  readonly kind: 'introduction';
+  readonly name: string | undefined;
+  /** Whether the sender asks the receiver to introduce itself in turn. */
+  readonly wantsName: boolean;
+  readonly content: StatusContent;
 }
+
+/** Any packet that is encoded as a StatusPacket message, which a course node reads as a Status. */
+export type StatusPacket = StatusContent | Introduction;
+
+/** The smallest address challenge. The wire format reserves the lower values. */
+export const MIN_CHALLENGE = 2;
 
 /** Consecutive messages of one origin, from `firstId` through `lastId`. */
 export interface MessageRange {
@@ -179,7 +194,7 @@ export interface MessageRange {
   readonly digest: number;
 }
 
-/** Maximum number of ranges in a `Receipt`, which bounds the work that one request causes. */
+/** Maximum number of ranges in a receipt or its request, which bounds the work that one request causes. */
 export const MAX_RECEIPT_RANGES = 16;
 
 /**
@@ -217,7 +232,7 @@ export interface StrategyMessage {
    * An optional Status that is sent before the message, in the same datagram, while the peer's strategy is unknown. A
    * peer that does not support strategy messages sees only the Status.
    */
-  readonly greeting: Status | undefined;
+  readonly greeting: StatusPacket | undefined;
 }
 
 /** The route repair fields of a unicast packet. Sent only to peers that announced `Capability.routes`. */
@@ -342,7 +357,7 @@ export const Capability = {
   trees: 2,
   /** The node exchanges names and receipts with its neighbors and repairs routes on demand. */
   routes: 8,
-  /** Set in a single Status to ask a peer that supports route repair to announce its capabilities immediately. */
+  /** Not a capability. The codec uses this bit to mark a capability query. */
   query: 16,
   /** The node states where its history of an origin starts, and skips rumors that no neighbor has. */
   history: 32,
@@ -407,54 +422,30 @@ export function status(
   want: readonly Want[],
   scope: StatusScope = ALL_ORIGINS,
   capabilities = 0,
-  route?: string,
+  dialect: Dialect = 'course',
 ): Status {
-  return {
-    kind: 'status',
-    want,
-    scope,
-    capabilities,
-    route,
-    challenge: undefined,
-    response: undefined,
-    fingerprints: undefined,
-    name: undefined,
-    wantsName: false,
-    receipt: undefined,
-    history: undefined,
-  };
+  return { kind: 'status', want, scope, capabilities, dialect };
 }
 
-/** Creates a Status that covers no origins and only carries an address validation challenge or response. */
-export function addressValidationStatus(
-  challenge: number | undefined,
-  response: number | undefined,
-  capabilities: number,
-): Status {
-  return { ...status([], LISTED_ORIGINS, capabilities), challenge, response };
-}
-
-/** Creates a Status that covers no origins and only carries a `HistoryMessage`. */
-export function historyStatus(
+export function historyPacket(
   kind: HistoryMessage['kind'],
   ranges: readonly HistoryRange[],
   capabilities: number,
   after = '',
   age = 0,
-): Status {
-  return { ...status([], LISTED_ORIGINS, capabilities), history: { kind, ranges, after, age } };
+): StatusContent {
+  return { kind: 'history', history: { kind, ranges, after, age }, status: status([], LISTED_ORIGINS, capabilities) };
 }
 
-/** Creates a Status that carries fingerprints of the sender's version vector instead of entries. */
-export function fingerprintStatus(fingerprints: Fingerprints, capabilities: number): Status {
-  return { ...status([], LISTED_ORIGINS, capabilities), fingerprints };
+export function fingerprintPacket(fingerprints: Fingerprints, capabilities: number): StatusContent {
+  return { kind: 'fingerprints', fingerprints, status: status([], LISTED_ORIGINS, capabilities) };
 }
 
 export function treeStatus(entries: readonly TreeEntry[]): TreeStatus {
   return { kind: 'tree', entries };
 }
 
-export function strategyMessage(strategy: number, content: Uint8Array, greeting?: Status): StrategyMessage {
+export function strategyMessage(strategy: number, content: Uint8Array, greeting?: StatusPacket): StrategyMessage {
   return { kind: 'strategyMessage', strategy, content, greeting };
 }
 
@@ -529,12 +520,18 @@ const NO_HASHES: readonly Uint8Array[] = [];
 const NO_BLOCKS: readonly DataBlock[] = [];
 const NO_RESULTS: readonly SearchResult[] = [];
 
-/**
- * Returns whether a packet is a Status with a version vector, as opposed to a reference node's acknowledgment of a
- * route rumor.
- */
-export function hasVersionVector(packet: Packet): packet is Status {
-  return packet.kind === 'status' && (packet.route === undefined || packet.route === '');
+export function isStatusPacket(packet: { readonly kind: string }): packet is StatusPacket {
+  return packet.kind === 'status' || packet.kind === 'introduction' || 'status' in packet;
+}
+
+export function withoutIntroduction(packet: StatusPacket): StatusContent {
+  return packet.kind === 'introduction' ? packet.content : packet;
+}
+
+/** Returns the Status that a course node sees in a packet. */
+export function statusOf(packet: StatusPacket): Status {
+  if (packet.kind === 'status') return packet;
+  return packet.kind === 'introduction' ? statusOf(packet.content) : packet.status;
 }
 
 /** The next ID with which a partial Status declines an origin that its sender has evicted or considers expired. */

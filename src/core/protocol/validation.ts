@@ -21,9 +21,9 @@ import {
   type HistoryRange,
   MAX_HISTORY_RANGES,
   MAX_RECEIPT_RANGES,
+  type MessageRange,
   type Packet,
   type RangeFingerprint,
-  type Receipt,
   type Rumor,
 } from './packet.js';
 import { utf8Length } from './utf8.js';
@@ -46,6 +46,13 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       return isValidName(packet.origin) ? undefined : 'bad-name';
     case 'routeRequest':
       return isValidName(packet.destination) ? undefined : 'bad-name';
+    case 'status':
+    case 'challenge':
+    case 'challengeResponse':
+    case 'poll':
+    case 'pollReply':
+    case 'capabilityQuery':
+    case 'routeRumorAck':
     case 'routeReply':
     case 'routeAck':
       return undefined;
@@ -55,11 +62,16 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       return Math.max(packet.stamp, packet.echo) < SHORT_STAMP_RANGE && packet.type <= KeepaliveType.close
         ? undefined
         : 'malformed';
-    case 'status':
-      if (packet.receipt !== undefined && !isValidReceipt(packet.receipt)) return 'bad-status';
-      if (packet.history !== undefined && !isValidHistory(packet.history)) return 'bad-status';
-      if (packet.name !== undefined && !isValidName(packet.name)) return 'bad-name';
-      return packet.fingerprints?.ranges.every(hasValidBounds) === false ? 'bad-name' : undefined;
+    case 'introduction':
+      return packet.name === undefined || isValidName(packet.name) ? validatePacket(packet.content) : 'bad-name';
+    case 'receiptRequest':
+      return areValidMessageRanges(packet.ranges) ? undefined : 'bad-status';
+    case 'receipt':
+      return areValidMessageRanges(packet.ranges) && isValidName(packet.holder) ? undefined : 'bad-status';
+    case 'history':
+      return isValidHistory(packet.history) ? undefined : 'bad-status';
+    case 'fingerprints':
+      return packet.fingerprints.ranges.every(hasValidBounds) ? undefined : 'bad-name';
     case 'members':
       // The member table validates a record only if it is new, because most records arrive several times.
       return packet.summary.length === 0 || packet.summary.length === SUMMARY_RANGES ? undefined : 'malformed';
@@ -76,7 +88,8 @@ export function validatePacket(packet: Packet): DropReason | undefined {
 export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
   if (packet.kind === 'rumor') return hasValidEpoch(packet, isInCluster);
   if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasInvalidEpoch(origin, isInCluster));
-  if (packet.kind !== 'status' || packet.history === undefined) return true;
+  if (packet.kind === 'introduction') return hasValidEpochs(packet.content, isInCluster);
+  if (packet.kind !== 'history') return true;
   return packet.history.ranges.every(({ origin }) => !hasInvalidEpoch(origin, isInCluster));
 }
 
@@ -107,10 +120,9 @@ function isValidHandshake({ type, stamp, echo, name, epoch, address, referrals }
   return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
 }
 
-function isValidReceipt({ ranges, holder }: Receipt): boolean {
+function areValidMessageRanges(ranges: readonly MessageRange[]): boolean {
   return (
     ranges.length <= MAX_RECEIPT_RANGES &&
-    (holder === undefined || isValidName(holder)) &&
     ranges.every(({ origin, firstId, lastId }) => isValidName(origin) && firstId >= 1 && firstId <= lastId)
   );
 }

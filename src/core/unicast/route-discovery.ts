@@ -171,7 +171,7 @@ export class RouteDiscovery {
     if (context.now - queriedAt < settings.ackTimeout || !this.floodLimiter.tryAcquire(NO_PEER, context.now)) return;
     setBounded(this.queriedAt, peer, context.now, LIMITS.routeFloodRate);
     const status = this.parts.vector.toSingleStatus([], settings.maxStatusBytes, false);
-    context.outbox.send({ ...status, capabilities: status.capabilities | Capability.query }, peer);
+    context.outbox.send({ kind: 'capabilityQuery', status }, peer);
   }
 }
 

@@ -3,6 +3,7 @@
 
 import { LIMITS } from '../../core/protocol/limits.js';
 import { GOSSIP_SCHEMA } from '../../gen/gossip-schema.js';
+import { isStatusPacket, statusOf } from '../../core/protocol/packet.js';
 import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
@@ -148,5 +149,9 @@ export const EXTENSION_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
 };
 
 export function usesProtocolExtension(packet: WirePacket): boolean {
-  return packet.kind === 'bundle' || isPathPacket(packet) || (packet.kind === 'status' && packet.scope.kind !== 'all');
+  return (
+    packet.kind === 'bundle' ||
+    isPathPacket(packet) ||
+    (isStatusPacket(packet) && statusOf(packet).scope.kind !== 'all')
+  );
 }

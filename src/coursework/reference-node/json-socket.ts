@@ -15,7 +15,15 @@ import { randomUUID } from 'node:crypto';
 import { LosslessNumber, parse, stringify } from 'lossless-json';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { type Packet, privateMessage, rumor, status, want } from '../../core/protocol/packet.js';
+import {
+  isStatusPacket,
+  type Packet,
+  privateMessage,
+  rumor,
+  status,
+  statusOf,
+  want,
+} from '../../core/protocol/packet.js';
 import { processMemory } from '../../node/process-memory.js';
 import { isUnspecified, parseAddress } from '../../node/udp/addresses/address.js';
 import { createPeer, type UdpPeer } from '../../node/udp/addresses/address-book.js';
@@ -139,8 +147,8 @@ export class JsonSocketAdapter implements DatagramTransport {
       );
     }
     if (packet.kind === 'private') this.sendMessage(textToMessage(packet.text), packet.destination, address);
-    if (packet.kind !== 'status') return;
-    const Status = Object.fromEntries(packet.want.map(({ identifier, nextId }) => [identifier, nextId - 1]));
+    if (!isStatusPacket(packet)) return;
+    const Status = Object.fromEntries(statusOf(packet).want.map(({ identifier, nextId }) => [identifier, nextId - 1]));
     const headers = this.takeUnacknowledged(address);
     for (const [at, { PacketID, Source }] of headers.entries())
       if (at === 0 || this.chargeStatus(bytes))

@@ -9,7 +9,7 @@ import {
   Capability,
   dataReply,
   dataRequest,
-  fingerprintStatus,
+  fingerprintPacket,
   LISTED_ORIGINS,
   type Packet,
   privateMessage,
@@ -60,7 +60,7 @@ const ATTACKS: readonly Attack[] = [
   {
     what: 'a mismatched fingerprint',
     packet: (time) =>
-      fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
+      fingerprintPacket({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
     toOthers: 0,
   },
   { what: 'a new rumor', packet: (time) => rumor('outsider', time + 2, 'x'), toOthers: 2 },

@@ -4,12 +4,13 @@ import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { handshake, MIN_STAMP } from '../../../src/core/protocol/link-packet.js';
 import {
-  addressValidationStatus,
   Capability,
-  historyStatus,
+  historyPacket,
+  LISTED_ORIGINS,
   type Rumor,
   rumor,
   STANDARD_CAPABILITIES,
+  status,
 } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
@@ -168,7 +169,7 @@ export class PacketFuzzer {
       nextId: Math.min(firstId + this.numberFor('count'), 2 ** 32 - 1),
       publishedAt: first.cluster?.publishedAt,
     };
-    return encode(historyStatus(this.pick(HISTORY_KINDS), [range], STANDARD_CAPABILITIES), 'course');
+    return encode(historyPacket(this.pick(HISTORY_KINDS), [range], STANDARD_CAPABILITIES), 'course');
   }
 
   /** Returns a message that names a previous epoch. */
@@ -261,13 +262,7 @@ export class PacketFuzzer {
  */
 export function respondToChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
-  if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;
-  return encode(
-    addressValidationStatus(
-      undefined,
-      packet.challenge,
-      Capability.bundles | Capability.trees | Capability.routes | Capability.history | Capability.fragments,
-    ),
-    'course',
-  );
+  if (typeof packet === 'string' || packet.kind !== 'challenge') return undefined;
+  const reply = status([], LISTED_ORIGINS, STANDARD_CAPABILITIES | Capability.trees);
+  return encode({ kind: 'challengeResponse', response: packet.challenge, status: reply }, 'course');
 }

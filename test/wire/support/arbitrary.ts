@@ -6,11 +6,13 @@ import { handshake, keepalive } from '../../../src/core/protocol/link-packet.js'
 import { memberAck, memberUpdate } from '../../../src/core/protocol/member.js';
 import {
   ALL_ORIGINS,
+  Capability,
   dataReply,
   dataRequest,
-  fingerprintStatus,
-  historyStatus,
+  fingerprintPacket,
+  historyPacket,
   LISTED_ORIGINS,
+  MIN_CHALLENGE,
   type Packet,
   privateMessage,
   routeAck,
@@ -18,6 +20,7 @@ import {
   routeRequest,
   rumor,
   type Status,
+  type StatusContent,
   type StatusScope,
   searchReply,
   searchRequest,
@@ -75,13 +78,18 @@ const results = fc.array(
   { maxLength: 4 },
 );
 
+export const dialect = fc.constantFrom('course' as const, 'reference' as const);
+const capabilities = uint32.map((bits) => (bits & ~Capability.query) >>> 0);
+
 /** Generates packets of the base protocol, without extensions. */
 const plainPacket: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(name, name, text).map((fields) => simple(...fields)),
   rumors,
-  fc
-    .tuple(wants, fc.option(name, { nil: undefined }))
-    .map(([entries, route]) => status(entries, ALL_ORIGINS, 0, route)),
+  fc.tuple(wants, dialect).map(([entries, sender]) => status(entries, ALL_ORIGINS, 0, sender)),
+  fc.tuple(wants, name).map(([entries, origin]): Packet => {
+    const vector = status(entries, ALL_ORIGINS, 0, 'reference');
+    return origin === '' ? vector : { kind: 'routeRumorAck', origin, status: vector };
+  }),
   fc.tuple(name, uint32, text, name, uint32).map((fields) => privateMessage(...fields)),
   fc.tuple(name, name, uint32, bytes).map((fields) => dataRequest(...fields)),
   fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),
@@ -90,13 +98,13 @@ const plainPacket: fc.Arbitrary<Packet> = fc.oneof(
 );
 
 const extendedStatus: fc.Arbitrary<Status> = fc
-  .tuple(wants, scope, uint32, fc.option(name, { nil: undefined }))
+  .tuple(wants, scope, capabilities, dialect)
   .map((fields) => status(...fields));
 
 const range = fc.record({ after: name, upTo: fc.option(name, { nil: undefined }), fingerprint: uint53 });
 const fingerprints = fc
-  .tuple(fc.record({ salt: uint32, ranges: fc.array(range, { maxLength: 20 }) }), uint32)
-  .map((fields) => fingerprintStatus(...fields));
+  .tuple(fc.record({ salt: uint32, ranges: fc.array(range, { maxLength: 20 }) }), capabilities)
+  .map((fields) => fingerprintPacket(...fields));
 
 const extendedReply: fc.Arbitrary<Packet> = fc
   .tuple(name, name, uint32, results, results)
@@ -126,21 +134,28 @@ const unicast = fc.oneof(
   fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),
   fc.tuple(name, name, uint32, results).map((fields) => searchReply(...fields)),
 );
-const receipt = fc.record(
-  {
-    ranges: fc.array(
-      fc.record({ origin: name, firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }, { noNullPrototype: true }),
-    ),
-    holder: fc.option(name, { nil: undefined }),
-  },
-  { noNullPrototype: true },
+const messageRanges = fc.array(
+  fc.record({ origin: name, firstId: uint32, lastId: uint32, digest: fc.maxSafeNat() }, { noNullPrototype: true }),
 );
+const challenge = fc.integer({ min: MIN_CHALLENGE, max: 2 ** 32 - 1 });
+const statusExtension: fc.Arbitrary<StatusContent> = fc
+  .tuple(
+    fc.oneof(
+      fc.constantFrom({ kind: 'poll' } as const, { kind: 'pollReply' } as const, { kind: 'capabilityQuery' } as const),
+      challenge.map((value) => ({ kind: 'challenge', challenge: value }) as const),
+      challenge.map((response) => ({ kind: 'challengeResponse', response }) as const),
+      messageRanges.map((ranges) => ({ kind: 'receiptRequest', ranges }) as const),
+      fc.tuple(messageRanges, name).map(([ranges, holder]) => ({ kind: 'receipt', ranges, holder }) as const),
+    ),
+    extendedStatus,
+  )
+  .map(([fields, vector]) => ({ ...fields, status: vector }));
 const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(unicast, uint32, uint32).map(([packet, ackId, path]) => ({ ...packet, route: { ackId, path } })),
-  fc.tuple(extendedStatus, name).map(([packet, sender]) => ({ ...packet, name: sender })),
-  fc.tuple(extendedStatus, name).map(([packet, sender]) => ({ ...packet, name: sender, wantsName: true })),
+  fc
+    .tuple(fc.oneof(extendedStatus, statusExtension, fingerprints), name, fc.boolean())
+    .map(([content, sender, wantsName]) => ({ kind: 'introduction', name: sender, wantsName, content }) as const),
   fc.tuple(uint32, name, uint32).map((fields) => routeRequest(...fields)),
-  fc.tuple(extendedStatus, receipt).map(([packet, each]) => ({ ...packet, receipt: each })),
   uint32.map(routeReply),
   fc.tuple(uint32, uint32, uint32, uint32).map((fields) => keepalive(...fields)),
   fc
@@ -158,8 +173,8 @@ const historyRange = fc.record({
   publishedAt: fc.option(uint32, { nil: undefined }),
 });
 const history = fc
-  .tuple(fc.constantFrom(...HISTORY_KINDS), fc.array(historyRange, { maxLength: 3 }), uint32, name, uint32)
-  .map((fields) => historyStatus(...fields));
+  .tuple(fc.constantFrom(...HISTORY_KINDS), fc.array(historyRange, { maxLength: 3 }), capabilities, name, uint32)
+  .map((fields) => historyPacket(...fields));
 
 const memberEpoch = fc.stringMatching(/^[0-9a-f]{16}$/);
 const memberRecord = fc.record(
@@ -190,6 +205,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   pathPacket,
   plainPacket,
   extendedStatus,
+  statusExtension,
   fingerprints,
   extendedRequest,
   multiBlockReply,
@@ -199,6 +215,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   members,
   routeRepair,
   history,
-  fc.tuple(uint32, bytes, fc.option(extendedStatus, { nil: undefined })).map((fields) => strategyMessage(...fields)),
+  fc
+    .tuple(uint32, bytes, fc.option(fc.oneof(extendedStatus, statusExtension), { nil: undefined }))
+    .map((fields) => strategyMessage(...fields)),
 );
-export const dialect = fc.constantFrom('course' as const, 'reference' as const);

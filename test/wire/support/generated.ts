@@ -2,7 +2,15 @@
 
 import { hexToBytes } from '@noble/hashes/utils.js';
 import type { MemberRecord } from '../../../src/core/protocol/member.js';
-import type { Dialect, Packet, Rumor } from '../../../src/core/protocol/packet.js';
+import {
+  type StatusPacket as AnyStatusPacket,
+  type Dialect,
+  isStatusPacket,
+  type Packet,
+  type Rumor,
+  statusOf,
+  withoutIntroduction,
+} from '../../../src/core/protocol/packet.js';
 import {
   type MemberRecord as GeneratedMemberRecord,
   GossipPacket,
@@ -20,6 +28,7 @@ import { DEPARTURES } from '../../../src/wire/member-message.js';
  */
 export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipPacket {
   const empty = GossipPacket.fromPartial({});
+  if (isStatusPacket(packet)) return { ...empty, status: statusMessageOf(packet) };
   switch (packet.kind) {
     case 'simple':
       return { ...empty, simple: omitKind(packet) };
@@ -35,8 +44,6 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
     }
     case 'rumor':
       return { ...empty, rumor: rumorOf(packet) };
-    case 'status':
-      return { ...empty, status: statusOf(packet) };
     case 'private':
       return {
         ...empty,
@@ -94,7 +101,7 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         ? { ...empty, strategyMessage: { strategy: packet.strategy, content: packet.content } }
         : {
             ...empty,
-            status: statusOf(packet.greeting),
+            status: statusMessageOf(packet.greeting),
             greetedStrategyMessage: { strategy: packet.strategy, content: packet.content },
           };
     case 'bundle':
@@ -146,29 +153,33 @@ function treeOf({ entries }: Extract<Packet, { kind: 'tree' }>): TreeStatus {
   };
 }
 
-function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
-  const { scope } = packet;
+function statusMessageOf(packet: AnyStatusPacket): StatusPacket {
+  const content = withoutIntroduction(packet);
+  const { want, scope, capabilities, dialect } = statusOf(packet);
   return {
-    want: packet.want.map(({ identifier, nextId }) => ({ identifier, nextId })),
-    route: packet.route,
-    capabilities: packet.capabilities === 0 ? undefined : packet.capabilities,
+    want: want.map(({ identifier, nextId }) => ({ identifier, nextId })),
+    ...(dialect === 'reference' && { route: content.kind === 'routeRumorAck' ? content.origin : '' }),
+    capabilities: capabilities + (content.kind === 'capabilityQuery' ? 0x10 : 0) || undefined,
     range: scope.kind === 'range' ? { after: scope.after, upTo: scope.upTo } : undefined,
     listed: scope.kind === 'listed' ? true : undefined,
-    challenge: packet.challenge,
-    response: packet.response,
-    fingerprints: fingerprintsOf(packet),
-    name: packet.name,
-    wantsName: packet.wantsName || undefined,
-    receipt: packet.receipt && {
-      ranges: packet.receipt.ranges.map((range) => ({ ...range, digest: BigInt(range.digest) })),
-      holder: packet.receipt.holder,
-    },
-    history: historyOf(packet),
+    ...(content.kind === 'challenge' && { challenge: content.challenge }),
+    ...(content.kind === 'poll' && { challenge: 1 }),
+    ...(content.kind === 'challengeResponse' && { response: content.response }),
+    ...(content.kind === 'pollReply' && { response: 1 }),
+    ...(packet.kind === 'introduction' && { name: packet.name, wantsName: packet.wantsName || undefined }),
+    fingerprints: content.kind === 'fingerprints' ? fingerprintsOf(content) : undefined,
+    receipt:
+      content.kind === 'receipt' || content.kind === 'receiptRequest'
+        ? {
+            ranges: content.ranges.map((range) => ({ ...range, digest: BigInt(range.digest) })),
+            holder: content.kind === 'receipt' ? content.holder : undefined,
+          }
+        : undefined,
+    history: content.kind === 'history' ? historyOf(content) : undefined,
   };
 }
 
-function historyOf({ history }: Extract<Packet, { kind: 'status' }>): StatusPacket['history'] {
-  if (history === undefined) return undefined;
+function historyOf({ history }: Extract<Packet, { kind: 'history' }>): StatusPacket['history'] {
   const ranges = history.ranges.map(({ publishedAt, ...range }) => ({
     ...range,
     publishedAt: publishedAt === undefined ? undefined : BigInt(publishedAt),
@@ -182,8 +193,7 @@ function historyOf({ history }: Extract<Packet, { kind: 'status' }>): StatusPack
 }
 
 /** Converts the fingerprints of a Status, omitting each `after` that equals the end of the previous range. */
-function fingerprintsOf({ fingerprints }: Extract<Packet, { kind: 'status' }>): StatusPacket['fingerprints'] {
-  if (fingerprints === undefined) return undefined;
+function fingerprintsOf({ fingerprints }: Extract<Packet, { kind: 'fingerprints' }>): StatusPacket['fingerprints'] {
   const ranges = fingerprints.ranges.map(({ after, upTo, fingerprint }, at, all) => {
     const expected = all[at - 1]?.upTo ?? '';
     return { after: after === expected ? undefined : after, upTo, fingerprint: BigInt(fingerprint) };

@@ -17,8 +17,10 @@ export function toGoValue(packet: WirePacket, dialect: Dialect): GoValue {
       return { Rumor: { Origin: packet.origin, ID: packet.id, Text: packet.text } };
     case 'status':
       return {
-        Status: { Want: wants(packet.want), ...(dialect === 'reference' ? { Route: packet.route ?? '' } : {}) },
+        Status: { Want: wants(packet.want), ...(dialect === 'reference' ? { Route: '' } : {}) },
       };
+    case 'routeRumorAck':
+      return { Status: { Want: wants(packet.status.want), ...(dialect === 'reference' && { Route: packet.origin }) } };
     case 'private':
       return { Private: { ...addressed(packet), ID: packet.id, Text: packet.text } };
     case 'dataRequest':

@@ -6,7 +6,15 @@
 //
 // Checks must use only the harness's clock, because the same check runs in real time on UDP sockets (socket-harness.ts)
 // and in virtual time over stdio (stdio-harness.ts).
-import { type Packet, type Rumor, type Status, status, want } from '../../../core/protocol/packet.js';
+import {
+  isStatusPacket,
+  type Packet,
+  type Rumor,
+  type Status,
+  status,
+  statusOf,
+  want,
+} from '../../../core/protocol/packet.js';
 import { stripLoggerFormat } from '../../../node/logging/line-reader.js';
 import type { Course } from '../../../testbed/scenario/courses/course.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../../testbed/scenario/courses/years.js';
@@ -411,7 +419,7 @@ export class ScriptedPeer {
   /** Records and decodes a datagram from the node, and passes the packet to `onPacket`. */
   receive(bytes: Uint8Array): void {
     const packet = decode(bytes, 'course');
-    const decoded = typeof packet === 'string' ? undefined : packet;
+    const decoded = typeof packet === 'string' ? undefined : isStatusPacket(packet) ? statusOf(packet) : packet;
     this.received.push({ bytes, packet: decoded });
     if (decoded === undefined) return;
     if (decoded.kind === 'status') this.scheduleRetransmit(decoded);

@@ -5,7 +5,7 @@
 // Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
 // repeated occurrences, unless the requirement is strict.
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
-import { hasVersionVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
+import type { Rumor, Status, Want } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
   CheckStateTable,
@@ -137,7 +137,7 @@ export class RumorAcceptanceCheck extends BaseTrafficCheck implements TrafficChe
 
   sent(seen: ObservedPacket): void {
     const { packet, from } = seen;
-    if (!hasVersionVector(packet)) return;
+    if (packet.kind !== 'status') return;
     for (const [origin, record] of this.records.find(from) ?? []) this.checkStatus(packet, seen, origin, record);
   }
 
@@ -206,7 +206,7 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   arrived(seen: ObservedPacket): void {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
-    if (own === undefined || !hasVersionVector(packet) || this.state.node(to).history.hasDiscarded) return;
+    if (own === undefined || packet.kind !== 'status' || this.state.node(to).history.hasDiscarded) return;
     if (reportedNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.hasAnnounced(to, own.missing))
       return;
     own.requests++;
@@ -293,7 +293,7 @@ export class VersionVectorCheck extends BaseTrafficCheck implements TrafficCheck
   readonly records = new CheckStateTable<Map<string, number>>(KEEP_RECORD);
 
   sent(seen: ObservedPacket): void {
-    if (hasVersionVector(seen.packet) && !this.state.node(seen.from).history.isIncomplete)
+    if (seen.packet.kind === 'status' && !this.state.node(seen.from).history.isIncomplete)
       for (const want of seen.packet.want) this.check(want, seen);
   }
 
@@ -346,7 +346,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at, bytes } = seen;
-    if (!hasVersionVector(packet) || this.state.node(to).history.hasDiscarded) return;
+    if (packet.kind !== 'status' || this.state.node(to).history.hasDiscarded) return;
     const request = this.records.find(to, from);
     if (request !== undefined) {
       const nextId = reportedNextId(packet, request.origin, bytes);
@@ -360,7 +360,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
       const nextId = reportedNextId(packet, origin, bytes);
       if (nextId === undefined || nextId >= announcedId || nextId < 1) continue;
       // A reference node does not store route rumors, so its peers eventually stop resending them.
-      if (packet.route !== undefined && !node.history.hasText(origin, nextId, origin === node.name)) continue;
+      if (packet.dialect === 'reference' && !node.history.hasText(origin, nextId, origin === node.name)) continue;
       return void this.records.set({ origin, nextId, since: at, evidence: [seen], lastAt: at }, to, from);
     }
   }

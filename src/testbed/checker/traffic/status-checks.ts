@@ -1,7 +1,7 @@
 // Traffic checks for Status packets. A node must acknowledge rumors, send a Status in every anti-entropy interval, stop
 // replying once it is in sync with a peer, and flip only one coin per rumor transmission. Identifiers such as G5 refer
 // to the requirements in docs/reference/protocol.md.
-import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
+import { isStatusPacket, type Rumor, type Want } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
   CheckStateTable,
@@ -35,7 +35,7 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
 
   sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
-    if (!hasVersionVector(packet) || packet.scope.kind !== 'all') return;
+    if (packet.kind !== 'status' || packet.scope.kind !== 'all') return;
     const vector = packet.want;
     const series = this.records.find(from, to);
     if (series === undefined || !areEqual(series.vector, vector) || at - series.startedAt > REPEAT_WINDOW_MS)
@@ -104,7 +104,7 @@ export class IdleStatusCheck extends BaseTrafficCheck implements TrafficCheck {
     if (antiEntropy > 0 && antiEntropy < MIN_CHECKED_PERIOD_MS) return;
     const record = this.records.ensure(newRecord, to, from);
     if (packet.kind === 'rumor') [record.rumorAt, record.pending] = [at, undefined];
-    if (!hasVersionVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < REPLY_WINDOW_MS) return;
+    if (packet.kind !== 'status' || packet.scope.kind !== 'all' || at - record.rumorAt < REPLY_WINDOW_MS) return;
     const { announced } = this.state.node(to).history;
     const inSync =
       packet.want.length === announced.size &&
@@ -117,7 +117,7 @@ export class IdleStatusCheck extends BaseTrafficCheck implements TrafficCheck {
   sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     const record = this.records.find(from, to);
-    if (packet.kind !== 'status' || record?.pending === undefined) return;
+    if (!isStatusPacket(packet) || record?.pending === undefined) return;
     const time = at - record.pending.at;
     if (time > REPLY_WINDOW_MS) {
       record.pending = undefined;
@@ -176,7 +176,7 @@ export class AcknowledgmentCheck extends BaseTrafficCheck implements TrafficChec
   }
 
   sent({ packet, from, to, at }: ObservedPacket): void {
-    if (packet.kind !== 'status' && packet.kind !== 'tree') return;
+    if (!isStatusPacket(packet) && packet.kind !== 'tree') return;
     const record = this.records.find(from, to);
     if (record?.pending === undefined) return;
     if (at - record.pending.at <= this.state.node(from).settings.ackTimeout / 2) {
@@ -221,7 +221,7 @@ export class AntiEntropyCheck extends BaseTrafficCheck implements TrafficCheck {
   readonly records = new CheckStateTable<{ readonly at: number; readonly evidence: readonly ObservedPacket[] }>();
 
   sent(seen: ObservedPacket): void {
-    if (seen.packet.kind !== 'status') return;
+    if (!isStatusPacket(seen.packet)) return;
     if (this.records.find(seen.from) !== undefined) this.state.violations.countPassed('A1');
     this.records.set({ at: seen.at, evidence: [seen] }, seen.from);
   }
@@ -288,7 +288,7 @@ export class CoinFlipCheck extends BaseTrafficCheck implements TrafficCheck {
   private readonly lastStatuses = new CheckStateTable<ObservedPacket>();
 
   arrived(seen: ObservedPacket): void {
-    if (hasVersionVector(seen.packet) && this.state.isStrict('G13')) this.lastStatuses.set(seen, seen.to, seen.from);
+    if (seen.packet.kind === 'status' && this.state.isStrict('G13')) this.lastStatuses.set(seen, seen.to, seen.from);
   }
 
   sent(seen: ObservedPacket): void {

@@ -8,9 +8,10 @@
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
-import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
+import type { Packet } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { escapeInvisible, LineFormatter, PRINTED_EVENT_KINDS } from '../../../node/logging/line-formatter.js';
+import { withoutStatusExtensions } from '../../../wire/status-message.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
 import type {
   NetworkObserver,
@@ -83,14 +84,16 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     ].map((CheckClass) => new CheckClass(state));
   }
 
-  sent(packet: Packet, datagram: ObservedDatagram): void {
+  sent(original: Packet, datagram: ObservedDatagram): void {
+    const packet = withoutStatusExtensions(original);
     const seen = { ...datagram, packet };
     this.datagramCheck.sent(seen);
     const { name, settings, history } = this.state.node(datagram.from);
     if (!settings.gossips) return;
-    if (hasVersionVector(packet)) history.addOwnStatus(packet);
-    if (packet.kind === 'status' && packet.history !== undefined) {
-      const { kind, ranges } = packet.history;
+    if (packet.kind === 'status') history.addOwnStatus(packet);
+    const content = original.kind === 'introduction' ? original.content : original;
+    if (content.kind === 'history') {
+      const { kind, ranges } = content.history;
       // A node sends a fetch before it skips rumors (H4).
       if (kind === 'fetch') history.isIncomplete = true;
       else if (kind !== 'query') history.hasDiscarded ||= ranges.some(({ firstId }) => firstId > 1);
@@ -99,7 +102,8 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     for (const check of this.checks) check.sent?.(seen);
   }
 
-  arrived(packet: Packet, datagram: ObservedDatagram, isAltered: boolean): void {
+  arrived(original: Packet, datagram: ObservedDatagram, isAltered: boolean): void {
+    const packet = withoutStatusExtensions(original);
     const seen = { ...datagram, packet };
     const { settings, history } = this.state.node(datagram.to);
     if (!settings.gossips) return;
@@ -107,7 +111,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     // The effect of a corrupted datagram on the node is unknown.
     if (isAltered) history.isIncomplete = true;
     if (packet.kind === 'rumor') history.addReceived(packet, seen);
-    if (hasVersionVector(packet)) history.addNeighborStatus(packet, seen);
+    if (packet.kind === 'status') history.addNeighborStatus(packet, seen);
     // Skip invalid packets, because nodes drop them.
     if (isAltered || validatePacket(packet) !== undefined) return;
     this.state.setListed(datagram.to, datagram.from, true);

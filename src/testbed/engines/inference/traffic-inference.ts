@@ -6,17 +6,19 @@ import { toHex } from '../../../core/hashing/hash.js';
 import type { DropReason, Match, NodeEvent } from '../../../core/protocol/events.js';
 import {
   type Dialect,
-  hasVersionVector,
+  isStatusPacket,
   type Packet,
   type Rumor,
   rumor,
   type SearchReply,
+  statusOf,
 } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { decode, unbundle, type WirePacket } from '../../../wire/codec.js';
 import { Reassembler } from '../../../wire/fragments.js';
 import { counterLabelOf } from '../../../wire/packet-counters.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
+import { withoutStatusExtensions } from '../../../wire/status-message.js';
 import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
@@ -106,7 +108,8 @@ export class TrafficInference implements PacketObserver {
     if (state === undefined || record === undefined) return;
     record.counters.countOut(counterLabelOf(packet), bytes.length);
     if (packet.kind === 'private' && packet.origin === state.name) record.acceptPrivate(packet, undefined, at);
-    if (hasVersionVector(packet)) state.sentStatus(packet, at);
+    const plain = withoutStatusExtensions(packet);
+    if (plain.kind === 'status') state.sentStatus(plain, at);
     const isFirst = packet.kind === 'rumor' && this.isStored(packet, from) && state.sent(packet, at);
     record.notify();
     this.emit(at, from, inferSenderEvents(packet, state.name, this.peer(to, from), isFirst));
@@ -275,7 +278,7 @@ export class TrafficDecoder implements DatagramObserver {
   private read(from: number, bytes: Uint8Array): Decoded {
     if (bytes === this.lastBytes) return this.lastDecoded;
     const decoded = this.decode(from, bytes);
-    if (typeof decoded === 'object' && decoded.kind === 'status' && decoded.route !== undefined)
+    if (typeof decoded === 'object' && isStatusPacket(decoded) && statusOf(decoded).dialect === 'reference')
       this.references.add(from);
     this.lastBytes = bytes;
     this.lastDecoded = decoded;
@@ -308,7 +311,7 @@ function inferSenderEvents(packet: Packet, name: string, to: Peer, isFirst: bool
 /** Returns the events implied by a node receiving a packet. `isNew` is true for a rumor that has not arrived before. */
 function inferReceiverEvents(packet: Packet, name: string, from: Peer, isNew: boolean): readonly NodeEvent[] {
   if (packet.kind === 'rumor') return [{ kind: 'rumor', rumor: packet, from, isNew }];
-  if (packet.kind === 'status') return [{ kind: 'status', status: packet, from }];
+  if (isStatusPacket(packet)) return [{ kind: 'status', status: statusOf(packet), from }];
   if (packet.kind === 'simple') return [{ kind: 'simple', message: packet, from }];
   if (packet.kind === 'private' && packet.destination === name) return [{ kind: 'private', message: packet, from }];
   if (packet.kind === 'searchReply' && packet.destination === name)

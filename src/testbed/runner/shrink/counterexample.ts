@@ -8,7 +8,7 @@
 import { formatCount } from '../../../core/format.js';
 import type { Node } from '../../../core/node.js';
 import { formatOrigin } from '../../../core/protocol/epoch.js';
-import type { Rumor, Status } from '../../../core/protocol/packet.js';
+import { isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
 import { decode } from '../../../wire/codec.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
@@ -494,7 +494,7 @@ function summarizeDifference(difference: Difference): string {
 
 /** Reports whether a Status shows that its sender is missing the given rumor. */
 function isMissingFromStatus(rumor: Uint8Array, status: Uint8Array): boolean {
-  const [sent, versionVector] = [decode(rumor, 'course') as Rumor, decode(status, 'course') as Status];
+  const [sent, versionVector] = [decode(rumor, 'course') as Rumor, statusOf(decode(status, 'course') as StatusPacket)];
   return (versionVector.want.find(({ identifier }) => identifier === sent.origin)?.nextId ?? 1) <= sent.id;
 }
 
@@ -525,11 +525,12 @@ function formatRequirement(requirement: TrafficRequirement): string {
 /** Describes a datagram briefly, for example `rumor n1 2 “b”` or `status: next ID n1 3`. */
 function describePacket(bytes: Uint8Array): string {
   const packet = decode(bytes, 'course');
-  if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status'))
+  if (typeof packet === 'string' || (packet.kind !== 'rumor' && !isStatusPacket(packet)))
     return describeDatagram(bytes);
   if (packet.kind === 'rumor') return `rumor ${formatOrigin(packet.origin)} ${packet.id} “${packet.text}”`;
-  if (packet.want.length === 0) return 'status: no rumors';
-  return `status: next ID ${packet.want.map(({ identifier, nextId }) => `${formatOrigin(identifier)} ${nextId}`).join(', ')}`;
+  const { want } = statusOf(packet);
+  if (want.length === 0) return 'status: no rumors';
+  return `status: next ID ${want.map(({ identifier, nextId }) => `${formatOrigin(identifier)} ${nextId}`).join(', ')}`;
 }
 
 /** Protobuf fields with this number or higher are Peerster extensions. */

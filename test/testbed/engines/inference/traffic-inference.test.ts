@@ -68,7 +68,8 @@ class Wire {
   /** Sends a Status with the given next IDs. */
   sendStatus(from: number, to: number, wants: Readonly<Record<string, number>>, route?: string): void {
     const list = Object.entries(wants).map(([origin, nextId]) => want(origin, nextId));
-    this.send(from, to, status(list, ALL_ORIGINS, 0, route));
+    const vector = status(list, ALL_ORIGINS, 0, route === undefined ? 'course' : 'reference');
+    this.send(from, to, route ? { kind: 'routeRumorAck', origin: route, status: vector } : vector);
   }
 }
 

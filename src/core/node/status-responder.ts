@@ -1,0 +1,39 @@
+// The exchanges between neighbors that need no state of their own: address validation, polls and capability queries
+// (X11 and X25 in docs/reference/protocol.md).
+
+import type { NodeComponents } from '../delivery/components.js';
+import type { Peer } from '../protocol/context.js';
+import { Capability, type Status, type StatusContent, want } from '../protocol/packet.js';
+
+/** Answers a challenge, a poll or a capability query. The sender of any packet is challenged if it is unvalidated. */
+export function respondToStatus(parts: NodeComponents, packet: StatusContent, from: Peer): void {
+  const { outbox } = parts.context;
+  if (parts.settings.extensions !== 0 && packet.kind === 'challenge')
+    outbox.send({ kind: 'challengeResponse', response: packet.challenge, status: lookUp(parts, packet.status) }, from);
+  if (parts.settings.extensions !== 0 && packet.kind === 'poll')
+    outbox.send({ kind: 'pollReply', status: lookUp(parts, packet.status) }, from);
+  challengeIfUnvalidated(parts, from);
+  if (parts.settings.extensions !== 0 && packet.kind === 'capabilityQuery')
+    outbox.send(parts.vector.withEntries([]), from);
+}
+
+/** Sends an address challenge to a peer if it is unvalidated and supports extensions. */
+export function challengeIfUnvalidated({ context, peers, vector }: NodeComponents, peer: Peer): void {
+  if (!peers.isUnvalidated(peer) || !peers.hasCapability(peer, Capability.bundles)) return;
+  const challenge = peers.challengeFor(peer);
+  if (challenge !== undefined)
+    context.outbox.send({ kind: 'challenge', challenge, status: vector.withEntries([]) }, peer);
+}
+
+/** Returns this node's version vector entries for the origins that a partial Status lists. */
+function lookUp({ cluster, rumors, vector }: NodeComponents, { want: requested, scope }: Status): Status {
+  const entries = (scope.kind === 'listed' ? requested : []).map((entry) => {
+    const origin = rumors.find(entry.identifier);
+    // A removed origin counts as unknown, because this node cannot send its rumors.
+    if (origin === undefined) return want(entry.identifier, 1);
+    // A peer that is waiting for a previous epoch must not wait for messages that this node has discarded (T5).
+    const isDiscarded = cluster !== undefined && !origin.hasMessages && entry.nextId < origin.firstRetainedId;
+    return isDiscarded ? entry : origin.want;
+  });
+  return vector.withEntries(entries);
+}
