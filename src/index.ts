@@ -38,6 +38,7 @@ export {
 } from './api/embedded-node.js';
 export type {
   PerPeer,
+  Rumor,
   Strategy,
   StrategyContext,
   StrategyFactory,
@@ -53,7 +54,7 @@ export {
   type NodeEvent,
 } from './core/protocol/events.js';
 export { LIMITS } from './core/protocol/limits.js';
-export type { Rumor, Status, Want } from './core/protocol/packet.js';
+export type { Status, Want } from './core/protocol/packet.js';
 export {
   DEFAULT_SETTINGS,
   SETTING_DEFINITIONS,

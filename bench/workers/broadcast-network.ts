@@ -2,6 +2,8 @@
 
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { textOf } from '../../src/core/protocol/content.js';
+import { readEntry } from '../../src/core/rumors/log-reader.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 import { type BenchNetworkOptions, countSentDatagrams, linksOf, openNetwork } from './network.js';
 
@@ -26,8 +28,10 @@ export async function openPeersterNetwork(options: BenchNetworkOptions): Promise
         const log = node.query((core) => core.log);
         let position = log.end;
         node.onChange(() => {
-          for (; position < log.end; position++)
-            if (log.at(position).origin !== node.info.name) listener(log.at(position).text);
+          for (; position < log.end; position++) {
+            const entry = readEntry(log, position);
+            if (entry !== undefined && entry.origin !== node.info.name) listener(textOf(entry));
+          }
         });
       }
     },

@@ -1,12 +1,14 @@
 // Creates an on-disk log, without a node, for the `log` benchmark.
 
+import { createContent } from '../../src/core/protocol/content.js';
+import { rumor } from '../../src/core/protocol/packet.js';
 import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
-import type { StoredMessage } from '../../src/node/storage/log/records.js';
+import type { StoredEntry } from '../../src/node/storage/log/records.js';
 import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
 import { handleRequests } from '../harness/handle-requests.js';
 
-const TEXT = 'x'.repeat(150);
+const CONTENT = createContent('x'.repeat(150));
 /** Number of origins in a generated log. */
 const ORIGINS = 1_000;
 
@@ -30,16 +32,12 @@ function openLog(directory: string): LogStore {
   return openLogStore(openLogDirectory(directory), options, restorer);
 }
 
-function message(origin: string, id: number): StoredMessage {
+function message(origin: string, id: number): StoredEntry {
   return {
-    kind: 'rumor',
-    origin,
-    id,
-    text: TEXT,
-    destination: undefined,
+    kind: 'message',
+    message: rumor(origin, id, CONTENT),
     receivedFrom: '127.0.0.1:5000',
     at: Date.now(),
-    raw: undefined,
   };
 }
 

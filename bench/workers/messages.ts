@@ -1,5 +1,7 @@
 // Generates, publishes and verifies the numbered messages that the benchmarks use.
 
+import { textOf } from '../../src/core/protocol/content.js';
+import { readEntry } from '../../src/core/rumors/log-reader.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
 /** Payload size of every benchmark message. */
@@ -27,10 +29,12 @@ export function countLogErrors(node: UdpNode, origins: readonly UdpNode[], count
   const remaining = new Set(Array.from({ length: count }, (_, messageIndex) => messageIndex));
   let wrong = 0;
   for (let position = log.oldest; position < log.end; position++) {
-    const { origin, id, text } = log.at(position);
+    const entry = readEntry(log, position);
+    if (entry === undefined) continue;
+    const { origin, id } = entry;
     const index = origins.findIndex(({ info }) => info.name === origin);
     const messageIndex = (id - 1) * origins.length + index;
-    if (index < 0 || text !== createPayload(messageIndex) || !remaining.delete(messageIndex)) wrong++;
+    if (index < 0 || textOf(entry) !== createPayload(messageIndex) || !remaining.delete(messageIndex)) wrong++;
   }
   return remaining.size + wrong;
 }

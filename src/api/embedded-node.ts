@@ -7,13 +7,22 @@ import type { VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import { formatAddress } from '../core/protocol/address.js';
-import { createContent, toPublicContent } from '../core/protocol/content.js';
+import {
+  ATTRIBUTE_NAMES,
+  type AttributeName,
+  type ContentAttributes,
+  createContent,
+  pickAttributes,
+  toPublicContent,
+} from '../core/protocol/content.js';
 import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import { checkPrivateContent, validateAttributes } from '../core/protocol/validation.js';
-import { gapOf, type LogEntry, type LogEntryKind, type MessageLog, type SkippedRange } from '../core/rumors/log.js';
+import { toPrivateText, validateAttributes } from '../core/protocol/validation.js';
+import type { MessageLog } from '../core/rumors/log.js';
+import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
+import { type EntryFilter, readEntry, type VisibleEntry } from '../core/rumors/log-reader.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
@@ -226,18 +235,19 @@ export class EmbeddedNode implements AsyncDisposable {
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.
    *   For a topic or bytes, also `INVALID_REQUEST`, or `INVALID_STATE` outside a cluster.
    */
-  send(payload: string | Uint8Array, { to, topic }: EmbeddedSendOptions = {}): Promise<Message> {
+  send(payload: string | Uint8Array, options: EmbeddedSendOptions = {}): Promise<Message> {
     return withPublicErrors(async () => {
-      const content = createContent(payload, topic);
-      const { text } = content;
-      if (to !== undefined) checkPrivateContent(content);
+      const content = createContent(payload, pickAttributes(options));
+      const { to } = options;
+      const text = to === undefined ? '' : toPrivateText(content);
       await this.udp.ready();
       if (to !== undefined) await awaitRoute(this.udp, { text, destination: to });
-      const { entry, position } = this.udp.command((node) =>
-        to === undefined ? node.publish(content) : node.services.sendPrivate(text, to),
-      );
+      const entry = this.udp.command((node) => {
+        const position = to === undefined ? node.publish(content) : node.services.sendPrivate(text, to);
+        return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
+      });
       await this.udp.storage?.saved();
-      return this.toMessage(entry, position);
+      return this.toMessage(entry);
     });
   }
 
@@ -262,7 +272,8 @@ export class EmbeddedNode implements AsyncDisposable {
    */
   watch({ from = 'now', topic = '', signal }: EmbeddedWatchOptions = {}): AsyncGenerator<Message, void> {
     const { log, cluster } = this.udp.query((node) => node);
-    if (topic !== '') withPublicErrors(() => validateAttributes(createContent('', topic), cluster !== undefined));
+    if (topic !== '')
+      withPublicErrors(() => validateAttributes(createContent('', pickAttributes({ topic })), cluster !== undefined));
     const start = from === 'now' ? log.end : from === 'beginning' ? log.oldest : from - 1;
     return this.follow(log, start, topic || undefined, signal);
   }
@@ -477,8 +488,8 @@ export class EmbeddedNode implements AsyncDisposable {
       for (let position = start; signal?.aborted !== true; ) {
         if (position < log.end) {
           if (position >= log.oldest) position = log.seek(position, { topic });
-          const message = position < log.end ? this.messageAt(log, position++) : undefined;
-          if (message !== undefined && (topic === undefined || message.topic === topic || message.gap)) yield message;
+          const message = position < log.end ? this.messageAt(log, position++, { topic }) : undefined;
+          if (message !== undefined) yield message;
         } else if (this.closing.aborted) return;
         else await waiter.wait();
       }
@@ -487,26 +498,25 @@ export class EmbeddedNode implements AsyncDisposable {
     }
   }
 
-  /** Returns the message at a log position, or undefined if the entry only repeats an earlier request. */
-  private messageAt(log: MessageLog, position: number): Message | undefined {
-    const entry = withPublicErrors(() => log.at(position));
-    return entry.isRetry === true ? undefined : this.toMessage(entry, position);
+  /** Returns the message at a log position, or undefined if the entry is hidden or does not match the filter. */
+  private messageAt(log: MessageLog, position: number, filter?: EntryFilter): Message | undefined {
+    const entry = withPublicErrors(() => readEntry(log, position, filter));
+    return entry && this.toMessage(entry);
   }
 
-  private toMessage(entry: LogEntry, position: number): Message {
-    const { kind, origin, id, destination, receivedFrom, at } = entry;
-    const { text, data, topic } = toPublicContent(entry);
-    const gap = gapOf(entry);
+  private toMessage(entry: VisibleEntry): Message {
+    const { position, kind, origin, id, content, gap, destination, receivedFrom, at } = entry;
+    const { text, data, ...attributes } = toPublicContent(content);
     return {
       offset: position + 1,
       kind,
       origin: nodeNameOf(origin),
       epoch: epochOf(origin) || undefined,
       id,
-      text: gap === undefined ? text : '',
-      data,
-      topic: topic || undefined,
-      gap,
+      text,
+      data: data?.slice(), // The caller may modify the bytes.
+      ...toOptionalAttributes(attributes),
+      gap: gap && { ...gap },
       destination,
       receivedFrom: receivedFrom && formatAddress(receivedFrom),
       time: new Date(this.udp.wallTime(at)),
@@ -534,4 +544,11 @@ export function resolveSettings(overrides: Partial<Record<string, number>>): Set
 
 function addressOf(peer: NodeOrAddress): string {
   return typeof peer === 'string' ? peer : peer.gossipAddress;
+}
+
+type OptionalAttributes = Record<AttributeName, string | undefined>;
+
+/** Replaces empty attributes with undefined. */
+function toOptionalAttributes(attributes: ContentAttributes): OptionalAttributes {
+  return Object.fromEntries(ATTRIBUTE_NAMES.map((name) => [name, attributes[name] || undefined])) as OptionalAttributes;
 }

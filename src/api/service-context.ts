@@ -1,6 +1,7 @@
 // Defines the per-node context that is passed to every NodeService handler.
 
 import type { MessageLog } from '../core/rumors/log.js';
+import type { VisibleEntry } from '../core/rumors/log-reader.js';
 import { type NodeMessage, type NodeServiceDefinition, WatchRumorsResponse } from '../gen/peerster/v1/node.js';
 import { ChangeNotifier } from '../node/control/change-notifier.js';
 import type { NodeControl, ReadonlyNodeControl } from '../node/control/node-control.js';
@@ -48,19 +49,19 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   /** Returns the resume token for a client that has read all entries before `position`. */
   readonly resumeTokenAt = (position: number): string => encodeResumeToken(this.log, this.incarnation, position);
 
-  /** Converts the log entry at `position` to a NodeMessage. */
-  readonly messageAt = (position: number): NodeMessage =>
-    toMessage(this.log.at(position), position, this.wallTime, this.resumeTokenAt(position + 1));
+  readonly toMessage = (entry: VisibleEntry): NodeMessage =>
+    toMessage(entry, this.wallTime, this.resumeTokenAt(entry.position + 1));
 
   /**
-   * Returns the encoded WatchRumors response that contains only the message at `position`. The response is the same for
+   * Returns the encoded WatchRumors response that contains only one entry. The response is the same for
    * all watchers, so it is cached.
    */
-  responseAt(position: number): Uint8Array {
+  responseFor(entry: VisibleEntry): Uint8Array {
+    const { position } = entry;
     const { incarnation } = this;
     const cached = this.cache[position % CACHE_SIZE];
     if (cached?.position === position && cached.incarnation === incarnation) return cached.bytes;
-    const message = this.messageAt(position);
+    const message = this.toMessage(entry);
     const bytes = WatchRumorsResponse.encode(toBatchResponse([message], message.resumeToken)).finish();
     this.cache[position % CACHE_SIZE] = { position, incarnation, bytes };
     return bytes;

@@ -33,7 +33,7 @@ import { challengeIfUnvalidated, respondToStatus } from './node/status-responder
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
 import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
-import type { Content, ContentAttributes } from './protocol/content.js';
+import { type Content, createContent } from './protocol/content.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
 import { drawEpoch, epochOf, joinOrigin, validateClusterNodeName } from './protocol/epoch.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
@@ -46,6 +46,7 @@ import {
   type ClusterFields,
   type Dialect,
   type Fingerprints,
+  isRumor,
   isStatusPacket,
   type Packet,
   type PreviousEpoch,
@@ -64,15 +65,7 @@ import { Timers } from './protocol/timers.js';
 import { hasValidEpochs, validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
 import { EpochIndex } from './rumors/epoch-index.js';
-import type {
-  DataLossScope,
-  DurableLog,
-  MessageLog,
-  OpenedLog,
-  PositionedEntry,
-  RestoredOrigin,
-  RestoredState,
-} from './rumors/log.js';
+import type { DataLossScope, DurableLog, MessageLog, OpenedLog, RestoredOrigin, RestoredState } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
 import { type OriginListener, RumorStore } from './rumors/rumor-store.js';
 import { SequenceRecovery } from './rumors/sequence-recovery.js';
@@ -81,7 +74,6 @@ import { RouteDiscovery } from './unicast/route-discovery.js';
 import { RouteRumorTimer, type RoutingTable } from './unicast/routing-table.js';
 
 export type { PeerInfo } from './peers/peers.js';
-export type { PositionedEntry } from './rumors/log.js';
 
 /**
  * A gossip node without I/O. The host drives it with packets, commands and the current time.
@@ -264,10 +256,10 @@ export class Node {
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
     if (this.log.durable?.isBacklogFull === true && this.wouldAppend(packet)) {
-      if (packet.kind === 'rumor') this.parts.stalls?.onDropped(packet, 'busy');
+      if (isRumor(packet)) this.parts.stalls?.onDropped(packet, 'busy');
       return this.drop('busy', from);
     }
-    if (packet.kind === 'rumor')
+    if (isRumor(packet))
       return this.mayBeDeclined(packet, from) ? this.drop('busy', from) : this.receiver.receive(packet, from);
     if (isStatusPacket(packet)) return this.receiveStatus(packet, from);
     switch (packet.kind) {
@@ -300,7 +292,7 @@ export class Node {
    * full. They are not acknowledged either, because a Status would make the sender retransmit immediately.
    */
   private wouldAppend(packet: Packet): boolean {
-    if (packet.kind === 'rumor') return packet.id >= this.nextId(packet.origin);
+    if (isRumor(packet)) return packet.id >= this.nextId(packet.origin);
     return packet.kind === 'simple' || (packet.kind === 'private' && packet.destination === this.name);
   }
 
@@ -323,20 +315,21 @@ export class Node {
    *
    * @param message A text, or the result of `createContent`.
    * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
-   * @returns The new log entry and its position.
+   * @returns The position of the message in the log.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, DISK_FAILED if the disk is full,
    *   INVALID_REQUEST for an invalid topic, or INVALID_STATE for a topic or a binary payload outside a cluster.
    */
-  publish(message: string | Content, request?: PublishedRequest): PositionedEntry {
-    const content = typeof message === 'string' ? { text: message } : message;
-    const { text } = content;
+  publish(message: string | Content, request?: PublishedRequest): number {
+    const content = typeof message === 'string' ? createContent(message) : message;
     validateAttributes(content, this.cluster !== undefined);
     validatePayload(content);
     this.log.checkDiskSpace();
     const { outbox } = this.parts;
-    if (outbox.wants('client')) outbox.emit({ kind: 'client', ...content, destination: undefined });
-    if (this.simpleMode !== undefined) return this.entryAt(this.simpleMode.publish(text));
-    return this.entryAt(this.issue(text, request, content.cluster));
+    if (outbox.wants('client')) outbox.emit({ kind: 'client', content, destination: undefined });
+    const position = this.log.next;
+    if (this.simpleMode === undefined) this.issue(content, request);
+    else this.simpleMode.publish(content);
+    return position;
   }
 
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
@@ -452,17 +445,15 @@ export class Node {
    */
   issueRoute(): void {
     if (!this.isSettled || this.nextId(this.origin) > LIMITS.maxRumorId || this.log.durable?.full !== undefined) return;
-    this.issue('');
+    this.issue(undefined);
   }
 
-  /** Creates this node's next rumor and starts disseminating it. Returns its position in the log. */
-  private issue(text: string, request?: PublishedRequest, attributes?: ContentAttributes): number {
-    const cluster = this.parts.clusterFieldsFor(text, request, attributes);
-    const { rumor, position } = this.parts.rumors.issue(text, cluster);
+  /** Creates this node's next rumor and starts disseminating it. Without content, it is a route rumor. */
+  private issue(content: Content | undefined, request?: PublishedRequest): void {
+    const rumor = this.parts.rumors.issue(content, this.parts.clusterFieldsFor(content, request));
     this.sequenceRecovery?.onIssued(rumor.id);
     this.delivery.onAccepted();
     this.strategy.onPublished(rumor);
-    return position;
   }
 
   /** Called when a peer is removed explicitly or evicted from the full peer table. */
@@ -645,10 +636,6 @@ export class Node {
     if (outbox.wants('in-sync')) outbox.emit({ kind: 'in-sync', with: peer });
   }
 
-  private entryAt(position: number): PositionedEntry {
-    return { entry: this.log.at(position), position };
-  }
-
   /** Emits a `dropped` event. The event is emitted without checking `wants`, because the host always counts drops. */
   private drop(reason: DropReason, from: Peer): void {
     const { outbox } = this.parts;
@@ -815,20 +802,15 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   /** Returns the cluster fields of this node's next rumor, or undefined outside a cluster. */
-  clusterFieldsFor(
-    text: string,
-    request: PublishedRequest | undefined,
-    attributes: ContentAttributes | undefined,
-  ): ClusterFields | undefined {
+  clusterFieldsFor(content: Content | undefined, request: PublishedRequest | undefined): ClusterFields | undefined {
     const { identity } = this;
     if (identity === undefined) return undefined;
-    const previous = text === '' ? undefined : this.takePreviousEpoch(identity);
+    const previous = content === undefined ? undefined : this.takePreviousEpoch(identity);
     return {
       publishedAt: this.wallTime,
       requestId: request?.requestId ?? '',
       requestIndex: request?.index ?? 0,
       previous,
-      ...attributes,
     };
   }
 
@@ -859,7 +841,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) (this.gate ?? this.host).send(packet, to);
-    if (isAllowed && packet.kind === 'rumor') this.peers.onRumorSent(to);
+    if (isAllowed && isRumor(packet)) this.peers.onRumorSent(to);
     return isAllowed;
   }
 

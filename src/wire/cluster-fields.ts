@@ -1,6 +1,13 @@
-// The encoding of `ClusterFields`, which a rumor carries in a cluster. The on-disk log uses the same encoding.
-// `isBinary` is not encoded here. The enclosing message has a separate field for a binary payload.
+// The ClusterFields message, which a rumor carries in a cluster. It contains the rumor's `ClusterFields` and the
+// attributes of its content. The on-disk log uses the same encoding.
 
+import {
+  ATTRIBUTE_NAMES,
+  type AttributeName,
+  CONTENT_ATTRIBUTES,
+  type ContentAttributes,
+  NO_ATTRIBUTES,
+} from '../core/protocol/content.js';
 import type { ClusterFields, PreviousEpoch } from '../core/protocol/packet.js';
 import {
   beginLengthDelimitedField,
@@ -9,6 +16,7 @@ import {
   type ProtobufReader,
   textFieldSize,
   uintFieldSize,
+  WireType,
   writeTextField,
   writeUintField,
 } from './protobuf.js';
@@ -20,48 +28,44 @@ const PUBLISHED_AT = 0x08;
 const REQUEST_ID = 0x12;
 const REQUEST_INDEX = 0x18;
 const PREVIOUS = 0x22;
-const TOPIC = 0x2a;
-const KNOWN = 0b11_1110;
+const ATTRIBUTES_BY_TAG = new Map(ATTRIBUTE_NAMES.map((name) => [tagOf(name), name]));
+const KNOWN = ATTRIBUTE_NAMES.reduce((mask, name) => mask | (1 << CONTENT_ATTRIBUTES[name].field), 0b1_1110);
 
 const PREVIOUS_EPOCH = 0x0a;
 const PREVIOUS_LAST_ID = 0x10;
 const PREVIOUS_PUBLISHED_AT = 0x18;
 const PREVIOUS_KNOWN = 0b1110;
 
+function tagOf(name: AttributeName): number {
+  return (CONTENT_ATTRIBUTES[name].field << 3) | WireType.bytes;
+}
+
 /** Reads the value of the field whose tag has just been read. */
-export function readClusterFields(reader: ProtobufReader): ClusterFields {
+export function readClusterFields(reader: ProtobufReader): readonly [ClusterFields, ContentAttributes] {
   const outer = reader.enter();
   let publishedAt = 0;
   let requestId = '';
   let requestIndex = 0;
   let previous: PreviousEpoch | undefined;
-  let topic = '';
+  let attributes = NO_ATTRIBUTES;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === PUBLISHED_AT) publishedAt = reader.uint53();
     else if (tag === REQUEST_ID) requestId = reader.text();
     else if (tag === REQUEST_INDEX) requestIndex = reader.uint32();
     else if (tag === PREVIOUS) previous = readPreviousEpoch(reader);
-    else if (tag === TOPIC) topic = reader.name();
-    else reader.skip(tag, KNOWN);
+    else {
+      const name = ATTRIBUTES_BY_TAG.get(tag);
+      if (name === undefined) reader.skip(tag, KNOWN);
+      else attributes = withAttribute(attributes, name, reader.name());
+    }
   }
   reader.leave(outer);
-  return topic === ''
-    ? { publishedAt, requestId, requestIndex, previous }
-    : { publishedAt, requestId, requestIndex, previous, topic };
+  return [{ publishedAt, requestId, requestIndex, previous }, attributes];
 }
 
-/** Like `readClusterFields`, but decodes only the topic. */
-export function readTopic(reader: ProtobufReader): string | undefined {
-  const outer = reader.enter();
-  let topic = '';
-  while (reader.offset < reader.end) {
-    const tag = reader.tag();
-    if (tag === TOPIC) topic = reader.name();
-    else reader.skip(tag, 0);
-  }
-  reader.leave(outer);
-  return topic || undefined;
+function withAttribute(attributes: ContentAttributes, name: AttributeName, value: string): ContentAttributes {
+  return attributes[name] === value ? attributes : Object.assign({}, attributes, { [name]: value });
 }
 
 function readPreviousEpoch(reader: ProtobufReader): PreviousEpoch {
@@ -81,8 +85,13 @@ function readPreviousEpoch(reader: ProtobufReader): PreviousEpoch {
 }
 
 /** Writes the field, including its tag, and returns the end offset. */
-export function writeClusterFields(target: Uint8Array, offset: number, fields: ClusterFields): number {
-  const { publishedAt, requestId, requestIndex, previous, topic } = fields;
+export function writeClusterFields(
+  target: Uint8Array,
+  offset: number,
+  fields: ClusterFields,
+  attributes = NO_ATTRIBUTES,
+): number {
+  const { publishedAt, requestId, requestIndex, previous } = fields;
   const body = beginLengthDelimitedField(target, offset, CLUSTER_FIELDS_TAG);
   let end = writeUintField(target, body, PUBLISHED_AT, publishedAt);
   if (requestId !== '') end = writeTextField(target, end, REQUEST_ID, requestId);
@@ -94,12 +103,16 @@ export function writeClusterFields(target: Uint8Array, offset: number, fields: C
     end = writeUintField(target, end, PREVIOUS_PUBLISHED_AT, previous.publishedAt);
     end = endLengthDelimitedField(target, nested, end);
   }
-  if (topic !== undefined) end = writeTextField(target, end, TOPIC, topic);
+  for (const name of ATTRIBUTE_NAMES)
+    if (attributes[name] !== '') end = writeTextField(target, end, tagOf(name), attributes[name]);
   return endLengthDelimitedField(target, body, end);
 }
 
 /** Returns the encoded size of the field, including its tag, in bytes. */
-export function clusterFieldsSize({ publishedAt, requestId, requestIndex, previous, topic }: ClusterFields): number {
+export function clusterFieldsSize(
+  { publishedAt, requestId, requestIndex, previous }: ClusterFields,
+  attributes = NO_ATTRIBUTES,
+): number {
   let size = uintFieldSize(publishedAt);
   if (requestId !== '') size += textFieldSize(requestId);
   if (requestIndex !== 0) size += uintFieldSize(requestIndex);
@@ -107,6 +120,6 @@ export function clusterFieldsSize({ publishedAt, requestId, requestIndex, previo
     size += bytesFieldSize(
       textFieldSize(previous.epoch) + uintFieldSize(previous.lastId) + uintFieldSize(previous.publishedAt),
     );
-  if (topic !== undefined) size += textFieldSize(topic);
+  for (const name of ATTRIBUTE_NAMES) if (attributes[name] !== '') size += textFieldSize(attributes[name]);
   return 1 + bytesFieldSize(size);
 }

@@ -13,15 +13,17 @@
 // one scratch buffer, which is safe because the codec is synchronous.
 
 import { bytesEqual } from '../core/hashing/hash.js';
-import { toByteString } from '../core/protocol/content.js';
+import { contentSize, createContent, NO_ATTRIBUTES, payloadSize } from '../core/protocol/content.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import {
   type ClusterFields,
   type Dialect,
+  isRumor,
   isStatusPacket,
   type Packet,
   type Rumor,
+  routeRumor,
   rumor,
   type StatusPacket,
   strategyMessage,
@@ -58,7 +60,7 @@ import {
   textFieldSize,
   uintFieldSize,
   WireType,
-  writeByteStringField,
+  writeBytesField,
   writeTextField,
   writeUintField,
 } from './protobuf.js';
@@ -86,6 +88,7 @@ export function messageKindOf(packet: WirePacket): MessageKind {
 export const PACKET_FIELD_NUMBERS = {
   simple: 1,
   rumor: 2,
+  routeRumor: 2,
   status: 3,
   private: 4,
   dataRequest: 5,
@@ -233,7 +236,7 @@ const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 
 /** Returns the size of the encoded packet, in bytes. */
 export function encodedSize(packet: WirePacket): number {
-  if (packet.kind === 'rumor') return rumorSizeInBundle(packet);
+  if (isRumor(packet)) return rumorSizeInBundle(packet);
   const size = packet.kind === 'status' ? plainStatusSize(packet) : undefined;
   return size === undefined ? writePacket(packet, 'course', 0) : bytesFieldSize(size);
 }
@@ -254,6 +257,7 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
   if (isStatusPacket(packet)) return writeStatus(packet, target, offset);
   switch (packet.kind) {
     case 'rumor':
+    case 'routeRumor':
       return writeRumor(packet, target, offset);
     case 'bundle':
       return writeBundle(packet, target, offset);
@@ -322,6 +326,7 @@ function readRumor(reader: ProtobufReader): Rumor {
   let id = 0;
   let text = '';
   let cluster: ClusterFields | undefined;
+  let attributes = NO_ATTRIBUTES;
   let data: Uint8Array | undefined;
   let order = 0;
   while (reader.offset < reader.end) {
@@ -330,27 +335,22 @@ function readRumor(reader: ProtobufReader): Rumor {
     if (tag === RUMOR_ORIGIN) origin = reader.name();
     else if (tag === RUMOR_ID) id = reader.uint32();
     else if (tag === RUMOR_TEXT) text = reader.text();
-    else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
+    else if (tag === CLUSTER_FIELDS_TAG) [cluster, attributes] = readClusterFields(reader);
     else if (tag === RUMOR_DATA) data = reader.view();
     else {
       reader.exact = false;
       reader.skip(tag, RUMOR_KNOWN);
     }
   }
-  if (data !== undefined && cluster !== undefined) {
-    if (text !== '' || data.length === 0) reader.fail();
-    text = toByteString(data);
-    cluster = { ...cluster, isBinary: true };
-  }
-  const read = rumor(origin, id, text, undefined, cluster);
+  const payload = data !== undefined && cluster !== undefined ? data : text;
+  // A binary payload excludes text and must not be empty. A route rumor cannot have attributes.
+  if (payload === data ? text !== '' || data.length === 0 : text === '' && contentSize('', attributes) > 0)
+    reader.fail();
+  const content = payload === '' ? undefined : createContent(payload, attributes);
+  const read = content ? rumor(origin, id, content, undefined, cluster) : routeRumor(origin, id, undefined, cluster);
   if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return read;
-  return withRawBytes(read, reader.bytes.subarray(start, reader.end));
-}
-
-function withRawBytes(read: Rumor, received: Uint8Array): Rumor {
-  return isWrittenAs(read, received)
-    ? read
-    : rumor(read.origin, read.id, read.text, new Uint8Array(received), read.cluster);
+  const received = reader.bytes.subarray(start, reader.end);
+  return isWrittenAs(read, received) ? read : { ...read, raw: new Uint8Array(received) };
 }
 
 function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
@@ -361,28 +361,25 @@ function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
   return bytesEqual(written, received);
 }
 
-export function rumorSize(message: Rumor): number {
-  if (message.raw !== undefined) return message.raw.length;
-  const payloadSize =
-    message.cluster?.isBinary === true
-      ? textFieldSize('') + 1 + bytesFieldSize(message.text.length)
-      : textFieldSize(message.text);
-  const size = textFieldSize(message.origin) + uintFieldSize(message.id) + payloadSize;
-  return message.cluster === undefined ? size : size + clusterFieldsSize(message.cluster);
+export function rumorSize({ origin, id, content, raw, cluster }: Rumor): number {
+  if (raw !== undefined) return raw.length;
+  let size = textFieldSize(origin) + uintFieldSize(id) + bytesFieldSize(content ? payloadSize(content) : 0);
+  // A binary payload has a two-byte tag, and the empty text is written too.
+  if (typeof content?.payload === 'object') size += 1 + bytesFieldSize(0);
+  return cluster === undefined ? size : size + clusterFieldsSize(cluster, content?.attributes);
 }
 
-export function writeRumor(message: Rumor, target: Uint8Array, offset: number): number {
-  if (message.raw !== undefined) {
-    target.set(message.raw, offset);
-    return offset + message.raw.length;
+export function writeRumor({ origin, id, content, raw, cluster }: Rumor, target: Uint8Array, offset: number): number {
+  if (raw !== undefined) {
+    target.set(raw, offset);
+    return offset + raw.length;
   }
-  let end = writeTextField(target, offset, RUMOR_ORIGIN, message.origin);
-  end = writeUintField(target, end, RUMOR_ID, message.id);
-  const { text, cluster } = message;
-  const isBinary = cluster?.isBinary === true;
-  end = writeTextField(target, end, RUMOR_TEXT, isBinary ? '' : text);
-  if (cluster !== undefined) end = writeClusterFields(target, end, cluster);
-  return isBinary ? writeByteStringField(target, end, RUMOR_DATA, text) : end;
+  const payload = content?.payload ?? '';
+  let end = writeTextField(target, offset, RUMOR_ORIGIN, origin);
+  end = writeUintField(target, end, RUMOR_ID, id);
+  end = writeTextField(target, end, RUMOR_TEXT, typeof payload === 'string' ? payload : '');
+  if (cluster !== undefined) end = writeClusterFields(target, end, cluster, content?.attributes);
+  return typeof payload === 'string' ? end : writeBytesField(target, end, RUMOR_DATA, payload);
 }
 
 /**
@@ -449,7 +446,7 @@ export function countRumors(datagram: WirePacket): number {
   if (datagram.kind === 'bundle') return datagram.rumors.length;
   if (datagram.kind === 'fragment')
     return datagram.index === 0 && (datagram.data[0] as number) >>> 3 === PACKET_FIELD_NUMBERS.rumor ? 1 : 0;
-  return datagram.kind === 'rumor' || datagram.kind === 'simple' ? 1 : 0;
+  return isRumor(datagram) || datagram.kind === 'simple' ? 1 : 0;
 }
 
 /** Returns the packets that a datagram contains for the core, in processing order. */

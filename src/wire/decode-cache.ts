@@ -4,6 +4,7 @@
 import { bytesEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
+import { isRumor } from '../core/protocol/packet.js';
 import { decode, type WirePacket } from './codec.js';
 
 /** A datagram and the packet that it decodes to. */
@@ -33,7 +34,7 @@ export class DecodeCache {
     if (known !== undefined && bytesEqual(known.bytes, bytes)) return known.packet;
     const packet = decode(bytes, dialect);
     // Other packet kinds are not cached because they depend on the dialect or rarely repeat.
-    if (typeof packet !== 'string' && (packet.kind === 'rumor' || packet.kind === 'status'))
+    if (typeof packet !== 'string' && (isRumor(packet) || packet.kind === 'status'))
       this.slots[slot] = { bytes, packet };
     return packet;
   };

@@ -12,7 +12,7 @@ import type { Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
-import { Capability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
+import { Capability, isRumor, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
 import { checkClusterHeader, withClusterHeader, withoutClusterHeader } from './cluster-header.js';
 import {
   type Bundle,
@@ -76,7 +76,7 @@ export class Endpoint implements Outbox {
     const packet = decode(bytes, this.node.peerDialect(from));
     if (typeof packet === 'string') return this.drop(packet, from, size);
     this.options.counters.countIn(counterLabelOf(packet), size);
-    if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
+    if (isRumor(packet)) this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
     this.node.advanceTo(now);
     if (isPathPacket(packet)) receivePathPacket(this.node, this.paths, packet, from, size);
     else receiveDatagram(this.node, packet, from, size);
@@ -219,7 +219,7 @@ export class BundlingQueue {
     this.queued = [];
     let batches: Map<Peer, PeerBatch> | undefined;
     for (const { packet, to } of queued) {
-      if (packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerHasCapability(to, Capability.bundles)))
+      if (packet.kind === 'tree' || (isRumor(packet) && node.peerHasCapability(to, Capability.bundles)))
         addToBatch((batches ??= new Map()), packet, to);
       else send(packet, to);
     }

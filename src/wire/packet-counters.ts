@@ -7,6 +7,7 @@ import { type MessageKind, messageKindOf, type WirePacket } from './codec.js';
 export const COUNTER_LABELS = {
   simple: 'simple',
   rumor: 'rumor',
+  routeRumor: 'rumor',
   status: 'status',
   private: 'private',
   dataRequest: 'data_request',
@@ -38,7 +39,7 @@ export function counterLabelOf(packet: WirePacket): CounterLabel {
 }
 
 export type CounterLabel = (typeof COUNTER_LABELS)[keyof typeof COUNTER_LABELS];
-export const ALL_COUNTER_LABELS: readonly CounterLabel[] = Object.values(COUNTER_LABELS);
+export const ALL_COUNTER_LABELS: readonly CounterLabel[] = [...new Set(Object.values(COUNTER_LABELS))];
 
 interface KindCounters {
   packetsIn: number;

@@ -195,13 +195,6 @@ export function writeBytesField(target: Uint8Array, offset: number, tag: number,
   return body + bytes.length;
 }
 
-/** Writes a bytes field from a string that has one character per byte (see src/core/protocol/content.ts). */
-export function writeByteStringField(target: Uint8Array, offset: number, tag: number, bytes: string): number {
-  const body = writeVarint(target, writeVarint(target, offset, tag), bytes.length);
-  for (let i = 0; i < bytes.length; i++) target[body + i] = bytes.charCodeAt(i);
-  return body + bytes.length;
-}
-
 export function writeTextField(target: Uint8Array, offset: number, tag: number, text: string): number {
   const body = beginLengthDelimitedField(target, offset, tag);
   return endLengthDelimitedField(target, body, writeText(target, body, text));
@@ -253,7 +246,7 @@ const nameCache: string[] = Array.from({ length: NAME_SLOTS }, () => '');
 const scratch = new Uint8Array(3 * LIMITS.messageBytes);
 
 /** Decodes the UTF-8 bytes from `offset` to `end`. Invalid sequences become U+FFFD. */
-function readText(bytes: Uint8Array, offset: number, end: number): string {
+export function readText(bytes: Uint8Array, offset: number, end: number): string {
   if (end - offset > MAX_LOOP_READ_BYTES) return decoder.decode(bytes.subarray(offset, end));
   let text = '';
   for (let i = offset; i < end; i++) {

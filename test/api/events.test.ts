@@ -4,6 +4,7 @@ import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { API_EVENT_KINDS } from '../../src/api/messages/event-messages.js';
 import { WatchQueue } from '../../src/api/methods/watch-events.js';
+import { createContent } from '../../src/core/protocol/content.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { rumor, simple, status, want } from '../../src/core/protocol/packet.js';
 import { EventKind, type TraceEvent, type WatchEventsResponse } from '../../src/gen/peerster/v1/node.js';
@@ -25,7 +26,7 @@ test('event kinds map one-to-one to the values of the EventKind enum', () => {
 
 const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
   [
-    { kind: 'client', text: 'hi', destination: undefined },
+    { kind: 'client', content: createContent('hi'), destination: undefined },
     { kind: EventKind.EVENT_KIND_CLIENT, text: 'hi' },
   ],
   [

@@ -1,16 +1,20 @@
 // A fake NodeControl for testing the API without a network.
 
 import { setImmediate } from 'node:timers/promises';
-import { Node, type PeerInfo, type PositionedEntry } from '../../src/core/node.js';
+import { Node, type PeerInfo } from '../../src/core/node.js';
+import { toPublicContent } from '../../src/core/protocol/content.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
+import { rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
+import { type Message } from '../../src/core/rumors/log-entry.js';
 import type { FileControl, NodeControl } from '../../src/node/control/node-control.js';
 import { SYSTEM_CLOCK } from '../../src/node/udp/system-clock.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
+import { unnumbered } from '../support/messages.js';
 
 /** Overrides for the defaults of `FakeControl`. */
 interface FakeControlOptions {
@@ -69,11 +73,11 @@ export class FakeControl implements NodeControl {
   }
 
   /** Appends a message to the log, as if it had been received from `via` or, without `via`, published locally. */
-  accept(origin: string, text: string, via?: Peer, kind: LogEntry['kind'] = 'rumor'): PositionedEntry {
+  accept(origin: string, text: string, via?: Peer, kind: Message['kind'] = 'rumor'): number {
     const id = this.nextIds.get(origin) ?? 1;
     this.nextIds.set(origin, id + 1);
-    const entry = { kind, origin, id, text, destination: undefined, receivedFrom: via, at: ++this.acceptedAt };
-    return { entry, position: this.log.append(entry) };
+    const message = kind === 'rumor' ? rumor(origin, id, text) : unnumbered(kind, origin, text);
+    return this.log.append({ kind: 'message', message, receivedFrom: via, at: ++this.acceptedAt });
   }
 
   /** Notifies the change listeners, as a real node does at the end of an event-loop iteration. */
@@ -173,7 +177,7 @@ export class FakeControl implements NodeControl {
       listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,
-      publish: (message) => this.publish(typeof message === 'string' ? message : message.text),
+      publish: (message) => this.publish(typeof message === 'string' ? message : toPublicContent(message).text),
       vector: () => [...this.nextIds].map(([identifier, nextId]) => ({ identifier, nextId })),
       nextId: (origin) => this.nextIds.get(origin) ?? 1,
       addPeer: (peer) => this.insertPeer(peer),
@@ -186,7 +190,7 @@ export class FakeControl implements NodeControl {
     };
   }
 
-  private publish(text: string): PositionedEntry {
+  private publish(text: string): number {
     if (text === '') throw new PeersterError('INVALID_TEXT', 'the text is empty');
     if (Buffer.byteLength(text) > 8_192) throw new PeersterError('TEXT_TOO_LONG', 'the text is longer than 8192 bytes');
     return this.accept('ann', text);

@@ -4,6 +4,7 @@ import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { IdempotencyCache } from '../../src/api/server/idempotency-cache.js';
 import { SETTING_NAMES } from '../../src/core/protocol/settings.js';
+import { entryAt } from '../support/messages.js';
 import { FakeControl } from './fake-control.js';
 import { callError, startTestServer } from './test-server.js';
 
@@ -74,7 +75,7 @@ test('SendMessage returns the origin and the ID of the message', async () => {
   control.accept('bob', 'first');
   expect(await client.sendMessage({ text: 'hello' })).toMatchObject({ origin: 'ann', id: 1 });
   expect(await client.sendMessage({ text: 'again' })).toMatchObject({ id: 2 });
-  expect(control.log.at(1).text).toBe('hello');
+  expect(entryAt(control.log, 1).text).toBe('hello');
 });
 
 test.each([

@@ -90,7 +90,7 @@ describe('deterministic modules', () => {
       }`,
       bare,
     ) as string;
-    expect(JSON.parse(sent)).toMatchObject({ kind: 'rumor', origin: 'Ann', id: 1, text: 'hello' });
+    expect(JSON.parse(sent)).toMatchObject({ kind: 'rumor', origin: 'Ann', id: 1, content: { payload: 'hello' } });
   });
 
   test('an emulated network produces the same packets in a JavaScript context without Node.js APIs', async () => {

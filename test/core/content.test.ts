@@ -3,9 +3,11 @@
 import { describe, expect, test } from 'vitest';
 import { createContent, toPublicContent } from '../../src/core/protocol/content.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
-import { type Rumor, rumor } from '../../src/core/protocol/packet.js';
+import { type MessageRumor, rumor } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
-import { type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
+import { type LogEntry } from '../../src/core/rumors/log-entry.js';
+import { readEntry, readLog } from '../../src/core/rumors/log-reader.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { LineFormatter } from '../../src/node/logging/line-formatter.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
@@ -15,10 +17,10 @@ const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 const [TEXT, SAME_BYTES] = ['a', Uint8Array.of(0x61)];
 const a = peer(1);
 
-function message(payload: string | Uint8Array, topic = '', { id = 1, requestId = '' } = {}): Rumor {
-  const { text, cluster } = createContent(payload, topic);
-  const fields = { publishedAt: VIRTUAL_EPOCH_MS, requestId, requestIndex: 0, previous: undefined, ...cluster };
-  return rumor(joinOrigin('Ann', '1'.repeat(16)), id, text, undefined, fields);
+function message(payload: string | Uint8Array, topic = '', { id = 1, requestId = '' } = {}): MessageRumor {
+  const content = createContent(payload, { topic });
+  const fields = { publishedAt: VIRTUAL_EPOCH_MS, requestId, requestIndex: 0, previous: undefined };
+  return rumor(joinOrigin('Ann', '1'.repeat(16)), id, content, undefined, fields);
 }
 
 const member = (): NodeHarness => new NodeHarness({ cluster: 'red', peers: [a], settings: { extensions: 1 } });
@@ -29,7 +31,7 @@ describe('the encoding of content', () => {
     const bytes = encode(sent, 'course');
     expect(bytes.length).toBe(encodedSize(sent));
     expect(decode(bytes, 'course')).toEqual(sent);
-    expect(toPublicContent(sent)).toEqual({ text: '', data: ALL_BYTES, topic: 'a/b' });
+    expect(toPublicContent(sent.content)).toEqual({ text: '', data: ALL_BYTES, topic: 'a/b' });
     const json = JSON.stringify(GossipPacket.toJSON(GossipPacket.decode(bytes)));
     expect(json).toContain(`"data":"${Buffer.from(ALL_BYTES).toString('base64')}"`);
     expect(json).toContain('"topic":"a/b"');
@@ -39,6 +41,10 @@ describe('the encoding of content', () => {
     expect(decode(encode(message(new Uint8Array(0)), 'course'), 'course')).toBe('malformed');
   });
 
+  test('a route rumor with a topic is malformed', () => {
+    expect(decode(encode(message('', 'x'), 'course'), 'course')).toBe('malformed');
+  });
+
   test('a printed line summarizes a binary payload', () => {
     const event = { kind: 'rumor', rumor: message(Uint8Array.of(0x1b, 0x9b, 0xff)), from: a, isNew: true } as const;
     expect(new LineFormatter(() => []).format(event)).toContain('contents [binary, 3 bytes: 1b9bff]\n');
@@ -46,9 +52,9 @@ describe('the encoding of content', () => {
 });
 
 describe('a node that receives content', () => {
-  test('drops invalid topics, and route rumors with a topic', () => {
-    const node = member().receive(a, message(TEXT, 'a b'), message(TEXT, 'x'.repeat(256)), message('', 'x'));
-    expect(dropsOf(node)).toEqual(['malformed', 'malformed', 'malformed']);
+  test('drops invalid topics', () => {
+    const node = member().receive(a, message(TEXT, 'a b'), message(TEXT, 'x'.repeat(256)));
+    expect(dropsOf(node)).toEqual(['malformed', 'malformed']);
     expect(node.node.log.next).toBe(0);
   });
 
@@ -61,14 +67,25 @@ describe('a node that receives content', () => {
     const contents = [[TEXT], [TEXT, 'x'], [SAME_BYTES, 'x'], [SAME_BYTES, 'x']] as const;
     const rumors = contents.map(([payload, topic], at) => message(payload, topic, { id: at + 1, requestId: 'r' }));
     const { log } = member().receive(a, ...rumors).node;
-    expect(rumors.map((_, at) => log.at(at).isRetry === true)).toEqual([false, false, false, true]);
+    expect(rumors.map((_, at) => log.at(at).kind)).toEqual(['message', 'message', 'message', 'retry']);
+  });
+
+  test('hides a retry from readers, with any filter and in both directions', () => {
+    const rumors = ['r', 'r', 's'].map((requestId, at) => message(TEXT, 'x', { id: at + 1, requestId }));
+    const { log } = member().receive(a, ...rumors).node;
+    expect([0, 1, 2].map((position) => readEntry(log, position)?.id)).toEqual([1, undefined, 3]);
+    const limits = { messages: 2, bytes: Infinity, entries: Infinity };
+    for (const filter of [{}, { kind: 'rumor' }, { origin: 'Ann' }, { topic: 'x' }] as const) {
+      expect(readLog(log, 0, filter, limits).found.map(({ id }) => id)).toEqual([1, 3]);
+      expect(readLog(log, 2, filter, limits, true).found.map(({ id }) => id)).toEqual([3, 1]);
+    }
   });
 });
 
 describe('the topic index of the log', () => {
   const entry = (topic: string): LogEntry => ({
-    ...message(ALL_BYTES, topic),
-    destination: undefined,
+    kind: 'message',
+    message: message(ALL_BYTES, topic),
     receivedFrom: undefined,
     at: 0,
   });
@@ -77,7 +94,13 @@ describe('the topic index of the log', () => {
     const log = new MessageLog();
     for (const topic of ['busy', 'rare', 'busy', '']) log.append(entry(topic));
     expect(log.bytes).toBe(4 * 256 + 12);
-    log.append({ ...entry(''), kind: 'gap' });
+    log.append({
+      kind: 'gap',
+      origin: 'Ann',
+      gap: { firstId: 2, lastId: 3, reason: 'declined' },
+      receivedFrom: a,
+      at: 0,
+    });
     log.append(entry('busy'));
     expect([0, 2, 5].map((at) => log.seek(at, { topic: 'rare' }))).toEqual([1, 4, 6]);
     expect([5, 3, 0].map((at) => log.seekBack(at, { topic: 'rare' }))).toEqual([4, 1, -1]);

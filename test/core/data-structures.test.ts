@@ -13,9 +13,10 @@ import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { decode } from '../../src/wire/codec.js';
 import { captureError } from '../support/capture-error.js';
+import { entryAt } from '../support/messages.js';
 import { fromHex } from '../wire/support/hex.js';
 import { extensionVectors } from '../wire/support/vectors.js';
-import { rumorEntry } from './fake-durable-log.js';
+import { privateEntry, rumorEntry } from './fake-durable-log.js';
 
 describe('Log', () => {
   test('the log assigns consecutive positions from 0 and evicts the oldest entries when it is full', () => {
@@ -25,7 +26,7 @@ describe('Log', () => {
         for (let id = 0; id < count; id++) expect(log.append(rumorEntry('Ann', id, 'x'))).toBe(id);
         expect(log.end).toBe(count);
         expect(log.oldest).toBe(Math.max(0, count - capacity));
-        for (let at = log.oldest; at < log.end; at++) expect(log.at(at).id).toBe(at);
+        for (let at = log.oldest; at < log.end; at++) expect(entryAt(log, at).id).toBe(at);
       }),
     );
   });
@@ -34,9 +35,7 @@ describe('Log', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(fc.boolean(), { maxLength: 100 }), (capacity, kinds) => {
         const log = new MessageLog(capacity);
-        kinds.forEach((isPrivate, id) =>
-          log.append({ ...rumorEntry('Ann', id, 'x'), kind: isPrivate ? 'private' : 'rumor' }),
-        );
+        kinds.forEach((isPrivate, id) => log.append(isPrivate ? privateEntry('Ann', 'x') : rumorEntry('Ann', id, 'x')));
         const found: number[] = [];
         for (
           let at = log.seek(log.oldest, { kind: 'private' });
@@ -187,7 +186,7 @@ describe('version vector fingerprints', () => {
 
   function originsOf(vector: Readonly<Record<string, number>>): readonly Origin[] {
     return Object.entries(vector).map(([name, nextId], at) =>
-      Object.assign(new Origin(name, undefined, at), { nextId }),
+      Object.assign(new Origin(name, undefined, at, new MessageLog()), { nextId }),
     );
   }
 

@@ -1,7 +1,8 @@
 // Tests interoperability with nodes that use the reference dialect (section D of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { rumor, status } from '../../src/core/protocol/packet.js';
+import { routeRumor, rumor, status } from '../../src/core/protocol/packet.js';
+import { rumorOrRoute } from '../support/messages.js';
 import { coinsOf, NodeHarness, peer, rumorsOf, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -25,13 +26,13 @@ describe('the reference dialect', () => {
   ])('a Status packet sent to the reference implementation %s', (_what, texts, lastText) => {
     const node = new NodeHarness()
       .receive(a, reference())
-      .receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
+      .receive(b, ...texts.map((text, at) => rumorOrRoute('Ann', at + 1, text)));
     node.clear().receive(a, rumor('Ann', lastText, 'x'));
     expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
   });
 
   test('a peer running the reference implementation is considered in sync if it lacks only the latest route rumors', () => {
-    const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''));
+    const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), routeRumor('Ann', 2));
     node.clear();
     expect(node.receive(a, reference('Ann', 2)).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toHaveLength(1);
@@ -40,9 +41,11 @@ describe('the reference dialect', () => {
   test('a node forwards a message that reuses the ID of a route rumor from the reference implementation', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } })
       .receive(a, reference())
-      .receive(a, rumor('Ann', 1, ''));
+      .receive(a, routeRumor('Ann', 1));
     node.wait(2_000).clear();
-    expect(node.receive(a, rumor('Ann', 1, 'x')).takeRumors()).toMatchObject([{ rumor: { id: 1, text: 'x' } }]);
+    expect(node.receive(a, rumor('Ann', 1, 'x')).takeRumors()).toMatchObject([
+      { rumor: { id: 1, content: { payload: 'x' } } },
+    ]);
   });
 });
 
@@ -50,22 +53,19 @@ describe('route rumors from the reference implementation', () => {
   const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, reference());
 
   test('a route rumor from the reference implementation is acknowledged but neither stored nor forwarded', () => {
-    const node = withReferencePeer().receive(a, rumor('Ann', 1, ''));
+    const node = withReferencePeer().receive(a, routeRumor('Ann', 1));
     expect(node.takeSent().map(({ packet, to }) => [packet.kind, to])).toEqual([['status', a]]);
     expect(node.node.nextId('Ann')).toBe(1);
   });
 
   test('a node buffers later messages until the message that reuses the ID of a route rumor arrives', () => {
-    const node = withReferencePeer().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'y'));
+    const node = withReferencePeer().receive(a, routeRumor('Ann', 1), rumor('Ann', 2, 'y'));
     expect(node.log).toEqual([]);
     expect(node.receive(a, rumor('Ann', 1, 'x')).log).toEqual(['Ann 1 x', 'Ann 2 y']);
   });
 
   test('a message that replaces a stored route rumor is sent to all other peers', () => {
-    const node = new NodeHarness({ peers: [a, b, peer(3)] })
-      .receive(a, rumor('Ann', 1, ''))
-      .wait(5_000)
-      .clear();
+    const node = new NodeHarness({ peers: [a, b, peer(3)] }).receive(a, routeRumor('Ann', 1)).wait(5_000).clear();
     const sent = node.receive(a, rumor('Ann', 1, 'x')).takeRumors();
     expect(sent.map(({ to }) => to)).toEqual([b, peer(3)]);
     expect(node.log).toEqual(['Ann 1 x']);
@@ -87,7 +87,7 @@ describe('a Status packet with a non-empty route field', () => {
   });
 
   test("a Status packet that names an origin in its route field acknowledges that origin's route rumor", () => {
-    const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, rumor('Ann', 1, ''));
+    const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, routeRumor('Ann', 1));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
     expect(coinsOf(node.clear().receive(a, acknowledgment))).toEqual(['Ann 1']);
     expect(node.wait(5_000).takeEvents('coin')).toEqual([]);

@@ -7,14 +7,17 @@ import {
   fingerprintPacket,
   type Packet,
   privateMessage,
+  routeRumor,
   rumor,
   searchRequest,
   simple,
   strategyMessage,
   treeStatus,
 } from '../../src/core/protocol/packet.js';
-import { type DurableLog, type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
-import { FakeDurableLog, restoreEntries, rumorEntry } from './fake-durable-log.js';
+import { type DurableLog, MessageLog } from '../../src/core/rumors/log.js';
+import { type LogEntry } from '../../src/core/rumors/log-entry.js';
+import { entryAt, textOf } from '../support/messages.js';
+import { FakeDurableLog, privateEntry, restoreEntries, rumorEntry } from './fake-durable-log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -58,7 +61,7 @@ test('a private message is sent only after it is durable', () => {
   const node = open(log)
     .receive(a, rumor('Ann', 1, 'x'))
     .clear();
-  const { position } = node.run((core) => core.services.sendPrivate('hello', 'Ann'));
+  const position = node.run((core) => core.services.sendPrivate('hello', 'Ann'));
   expect(position).toBe(1);
   expect(node.takePackets('private')).toEqual([]);
   log.sync();
@@ -69,7 +72,7 @@ test('a restarted node continues its log positions and rumor IDs where it left o
   const log = new FakeDurableLog();
   open(log)
     .publish('one')
-    .receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''), rumor('Ann', 3, 'y'));
+    .receive(a, rumor('Ann', 1, 'x'), routeRumor('Ann', 2), rumor('Ann', 3, 'y'));
   const next = log.restart();
   const node = open(next).publish('two');
   next.sync();
@@ -119,7 +122,7 @@ describe('a node whose log is missing some of its own published messages', () =>
   test('a node without peers immediately skips the IDs that are missing from its log', () => {
     const node = new NodeHarness({ storage: log() }).publish('new');
     expect(node.node.vector()).toMatchObject([{ identifier: 'Me', nextId: 5 }]);
-    expect(node.node.log.at(1)).toMatchObject({ id: 4, text: 'new' });
+    expect(entryAt(node.node.log, 1)).toMatchObject({ id: 4, text: 'new' });
   });
 
   test('a node waits for its peers to send the messages that are missing from its log', () => {
@@ -135,7 +138,7 @@ describe('a node whose log is missing some of its own published messages', () =>
     const node = open(log(), { idRecoveryTimeout: 200 }).receive(a, vector('Me', 2)).wait(4_900);
     expect(node.node.isSettled).toBe(false);
     node.wait(100).publish('new');
-    expect(node.node.log.at(1)).toMatchObject({ id: 4, text: 'new' });
+    expect(entryAt(node.node.log, 1)).toMatchObject({ id: 4, text: 'new' });
   });
 });
 
@@ -168,7 +171,7 @@ describe('restored logs', () => {
       .clear()
       .receive(b, vector('Ann', nextId))
       .takeRumors()
-      .map((sent) => `${sent.rumor.id} ${sent.rumor.text}`);
+      .map((sent) => `${sent.rumor.id} ${textOf(sent.rumor)}`);
 
   test('a node serves both the messages restored from disk and newly received messages', () => {
     const node = open(entry(1), entry(2)).receive(a, rumor('Ann', 3, 'new'));
@@ -178,7 +181,7 @@ describe('restored logs', () => {
 
   test('a message can replace a route rumor with the same ID that was stored before a restart', () => {
     const node = open(entry(1), entry(4)).receive(a, rumor('Ann', 2, 'late'));
-    expect(node.node.log.at(2)).toMatchObject({ id: 2, text: 'late' });
+    expect(entryAt(node.node.log, 2)).toMatchObject({ id: 2, text: 'late' });
     expect(sentTo(node, 1)).toEqual(['1 text 1', '2 late', '3 ', '4 text 4']);
   });
 
@@ -188,17 +191,23 @@ describe('restored logs', () => {
 
   test('a node reports a collision if a rumor has the ID of a restored message but a different payload', () => {
     const node = open(entry(1), entry(2)).receive(b, rumor('Ann', 1, 'text 1'), rumor('Ann', 2, 'other'));
-    expect(node.takeEvents('collision')).toMatchObject([{ rumor: { id: 2, text: 'other' } }]);
+    expect(node.takeEvents('collision')).toMatchObject([{ rumor: { id: 2, content: { payload: 'other' } } }]);
   });
 
   test('log entries restored from disk are evicted before newer entries, in log order', () => {
     const evicted: number[] = [];
     const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => evicted.push(id) });
-    log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
-    expect([log.oldest, log.next, log.at(11).text, log.seek(0, { kind: 'private' })]).toEqual([11, 14, 'to Bob', 11]);
+    log.restore(restoreEntries(10, [entry(1), privateEntry('Ann', 'to Bob'), entry(3), entry(4)]));
+    log.attach(new FakeDurableLog());
+    expect([log.oldest, log.next, entryAt(log, 11).text, log.seek(0, { kind: 'private' })]).toEqual([
+      11,
+      14,
+      'to Bob',
+      11,
+    ]);
     for (let id = 5; id <= 8; id++) log.append(entry(id));
-    expect(evicted).toEqual([1, 2, 3, 4, 5]);
-    expect([log.oldest, log.next, log.at(15).id, log.bytes]).toEqual([15, 18, 6, 18]);
+    expect(evicted).toEqual([1, 0, 3, 4, 5]); // The private message has no ID.
+    expect([log.oldest, log.next, entryAt(log, 15).id, log.bytes]).toEqual([15, 18, 6, 18]);
     expect(() => log.at(14)).toThrow('the oldest available offset is 16');
   });
 
@@ -242,7 +251,7 @@ describe('DurabilityGate', () => {
   test("DurabilityGate delays a packet until the log is synced only if the packet reveals the node's own rumor IDs or messages", () => {
     const log = new FakeDurableLog();
     const { gate, sent } = openGate(log);
-    gate.append(ENTRY, undefined);
+    gate.append(ENTRY);
     for (const packet of [...OWN, ...OTHERS]) gate.send(packet, peer(1));
     expect(sent).toEqual(OTHERS);
     log.sync();
@@ -252,7 +261,7 @@ describe('DurabilityGate', () => {
   test('while the disk is full, Status packets omit unsynced rumor IDs and other packets that would reveal them are dropped', () => {
     const log = new FakeDurableLog();
     const { gate, sent } = openGate(log);
-    gate.append({ ...ENTRY, id: 4 }, undefined);
+    gate.append(rumorEntry('Me', 4, 'x'));
     log.full = FULL;
     for (const packet of [...OWN, vector('Ann', 2, 'Me', 5)]) gate.send(packet, peer(1));
     expect(sent).toEqual([vector('Ann', 2, 'Me', 2), vector('Ann', 2, 'Me', 4)]);
@@ -271,7 +280,7 @@ describe('DurabilityGate', () => {
     const { gate, sent } = openGate(log);
     const [first, second, third] = [1, 2, 3].map((id) => rumor('Me', id, 'x')) as [Packet, Packet, Packet];
     for (const packet of [first, second]) {
-      gate.append(ENTRY, undefined);
+      gate.append(ENTRY);
       gate.send(packet, peer(1));
     }
     saves[0]?.();

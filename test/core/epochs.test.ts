@@ -9,6 +9,7 @@ import {
   type HistoryRange,
   historyPacket,
   LISTED_ORIGINS,
+  type MessageRumor,
   type Rumor,
   rumor,
   STANDARD_CAPABILITIES,
@@ -16,9 +17,11 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
+import { readEntry } from '../../src/core/rumors/log-reader.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
+import { entryAt, rumorOrRoute, textOf } from '../support/messages.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -37,7 +40,7 @@ function member(options: NodeHarnessOptions = {}): NodeHarness {
 /** Returns a message from one of Ann's runs. Its payload is `<run>.<id>`, and later runs have later times. */
 function message(run: number, id: number, fields: Partial<ClusterFields> = {}, text = `${run}.${id}`): Rumor {
   const cluster = { publishedAt: VIRTUAL_EPOCH_MS - 100 + run, requestId: '', requestIndex: 0, previous: undefined };
-  return rumor(ann(run), id, text, undefined, { ...cluster, ...fields });
+  return rumorOrRoute(ann(run), id, text, { ...cluster, ...fields });
 }
 
 function after(run: number, lastId: number, publishedAt = VIRTUAL_EPOCH_MS): Partial<ClusterFields> {
@@ -46,9 +49,9 @@ function after(run: number, lastId: number, publishedAt = VIRTUAL_EPOCH_MS): Par
 
 /** Returns the payloads and gaps that a client of the node sees. */
 function delivered({ node: { log } }: NodeHarness): string[] {
-  return Array.from({ length: log.next - log.oldest }, (_, at) => log.at(log.oldest + at))
-    .filter(({ isRetry }) => isRetry !== true)
-    .map(({ kind, firstId, id, text }) => (kind === 'gap' ? `gap ${firstId}-${id}` : text));
+  return Array.from({ length: log.next - log.oldest }, (_, at) => readEntry(log, log.oldest + at))
+    .filter((entry) => entry !== undefined)
+    .map((entry) => (entry.gap ? `gap ${entry.gap.firstId}-${entry.gap.lastId}` : textOf(entry)));
 }
 
 /** Lets `seconds` pass, during which a neighbor answers every poll with its next ID for `origin`. */
@@ -197,7 +200,7 @@ describe('a restarted member', () => {
   test('publishes from ID 1 without waiting for its peers', () => {
     const { node } = member({ settings: { idRecoveryTimeout: 200 } });
     expect(node.isSettled).toBe(true);
-    const { origin, id } = node.publish('x').entry;
+    const { origin, id } = entryAt(node.log, node.publish('x'));
     expect([nodeNameOf(origin), epochOf(origin).length, id]).toEqual(['Me', 16, 1]);
   });
 
@@ -210,7 +213,9 @@ describe('a restarted member', () => {
     second.node.run((node) => node.issueRoute());
     second.close();
     const links = start(disk, 3).node.run((node) =>
-      ['x', 'y'].map((text) => node.publish(text).entry.cluster?.previous),
+      ['x', 'y'].map(
+        (text) => (node.log.at(node.publish(text)) as { message: MessageRumor }).message.cluster?.previous,
+      ),
     );
     expect(links).toEqual([after(1, 2).previous, undefined]);
   });

@@ -1,21 +1,15 @@
 // An in-memory fake of the persistent log, which lets tests control when writes become durable.
 
 import type { PeersterError } from '../../src/core/protocol/errors.js';
-import {
-  type DurableLog,
-  type LogEntry,
-  type OpenedLog,
-  RestoredEntries,
-  type RestoredState,
-} from '../../src/core/rumors/log.js';
-
-/** A log entry together with the raw bytes of its rumor (see `Rumor.raw`). */
-type StoredEntry = LogEntry & { readonly raw?: Uint8Array | undefined };
+import { rumor } from '../../src/core/protocol/packet.js';
+import { type DurableLog, type OpenedLog, RestoredEntries, type RestoredState } from '../../src/core/rumors/log.js';
+import { type DurableEntry, type LogEntry, summarize } from '../../src/core/rumors/log-entry.js';
+import { textOf, unnumbered } from '../support/messages.js';
 
 interface StoredState extends Omit<RestoredState, 'entries'> {
   /** Log position of the first entry. */
   readonly start: number;
-  readonly entries: readonly StoredEntry[];
+  readonly entries: readonly LogEntry[];
 }
 
 /** A fake persistent log. Appended entries become durable when the test calls `sync`. */
@@ -26,7 +20,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   full: PeersterError | undefined;
   isBacklogFull = false;
   conflicts = 0;
-  private readonly appended: StoredEntry[] = [];
+  private readonly appended: DurableEntry[] = [];
   private end: number;
   private waiting: (() => void)[] = [];
 
@@ -54,9 +48,9 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
     this.persistedEnd = this.end;
   }
 
-  append(entry: LogEntry, raw?: Uint8Array): void {
-    this.appended.push({ ...entry, raw });
-    if (entry.text !== '') this.end++;
+  append(entry: DurableEntry): void {
+    this.appended.push(entry);
+    if (entry.kind !== 'route') this.end++;
   }
 
   whenPersisted(act: () => void): void {
@@ -76,13 +70,16 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
 
   /** The appended entries, each formatted as `Ann 1 text`. */
   get lines(): readonly string[] {
-    return this.appended.map(({ origin, id, text }) => `${origin} ${id} ${text}`.trimEnd());
+    return this.appended.map((entry) => {
+      const { origin, id } = summarize(entry);
+      return 'message' in entry ? `${origin} ${id} ${textOf(entry.message)}` : `${origin} ${id}`;
+    });
   }
 
   /** Returns the log that the node would open after a restart. `changes` simulates modifications to the disk. */
   restart(changes: Partial<StoredState> = {}): FakeDurableLog {
     const { state, appended } = this;
-    const entries = [...(state.entries ?? []), ...appended.filter(({ text }) => text !== '')];
+    const entries = [...(state.entries ?? []), ...appended.filter((entry) => entry.kind !== 'route')];
     return new FakeDurableLog({ ...state, entries, ...changes });
   }
 }
@@ -94,15 +91,17 @@ export function rumorEntry(
   text: string,
   receivedFrom?: LogEntry['receivedFrom'],
 ): LogEntry {
-  return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at: 0 };
+  return { kind: 'message', message: rumor(origin, id, text), receivedFrom, at: 0 };
 }
 
-export function restoreEntries(start: number, entries: readonly StoredEntry[]): RestoredEntries {
-  const read = (position: number) => {
-    const entry = entries[position - start] as StoredEntry;
-    return { ...entry, raw: entry.raw, size: entry.text.length };
-  };
+/** Builds the log entry for a private message to Bob. */
+export function privateEntry(origin: string, text: string): LogEntry {
+  return { kind: 'message', message: unnumbered('private', origin, text, 'Bob'), receivedFrom: undefined, at: 0 };
+}
+
+export function restoreEntries(start: number, entries: readonly LogEntry[]): RestoredEntries {
+  const read = (position: number) => entries[position - start] as LogEntry;
   const restored = new RestoredEntries(start, { read, release() {} });
-  for (const entry of entries) restored.add(entry, entry.text.length);
+  for (const entry of entries) restored.add(summarize(entry));
   return restored;
 }

@@ -4,10 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { Capability, type HistoryRange, historyPacket, type Packet, rumor } from '../../src/core/protocol/packet.js';
-import { gapOf } from '../../src/core/rumors/log.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';
+import { entryAt } from '../support/messages.js';
 import { FakeDurableLog } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
 
@@ -45,8 +45,8 @@ class Network {
 /** Returns the IDs in a node's log, with each gap formatted as `first-last reason`. */
 function idsOf({ node: { log } }: NodeHarness): (number | string)[] {
   return Array.from({ length: log.end - log.oldest }, (_, index) => {
-    const entry = log.at(log.oldest + index);
-    const gap = gapOf(entry);
+    const entry = entryAt(log, log.oldest + index);
+    const { gap } = entry;
     return gap === undefined ? entry.id : `${gap.firstId}-${gap.lastId} ${gap.reason}`;
   });
 }

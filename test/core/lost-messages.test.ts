@@ -2,8 +2,10 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { rumor } from '../../src/core/protocol/packet.js';
+import { type MessageRumor, routeRumor, rumor } from '../../src/core/protocol/packet.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
+import { textOf } from '../support/messages.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
@@ -158,11 +160,17 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
 });
 
 test("a lost message that was recovered from a peer is not discarded when the origin's next rumor is appended", () => {
-  const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
-  origin.append(rumor('Me', 1, '', raw));
+  const [log, raw] = [new MessageLog(), new Uint8Array(8)];
+  const origin = new Origin('Me', undefined, 0, log);
+  const store = (message: MessageRumor): void =>
+    origin.index(message.id, log.append({ kind: 'message', message, receivedFrom: undefined, at: 0 }));
+  const [found, next] = [rumor('Me', 2, 'found', raw), rumor('Me', 3, 'new', raw)];
+  origin.advance(routeRumor('Me', 1, raw));
   origin.continueAt(3, undefined);
   origin.markLost(2);
-  origin.recover(rumor('Me', 2, 'found', raw));
-  origin.append(rumor('Me', 3, 'new', raw));
-  expect(origin.messagesFrom(1).map(({ text }) => text)).toEqual(['found', 'new']);
+  store(found);
+  origin.onRecovered(found);
+  origin.advance(next);
+  store(next);
+  expect(origin.messagesFrom(1).map(textOf)).toEqual(['found', 'new']);
 });

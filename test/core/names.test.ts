@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { escapeInvisibleCharacters, escapeName, findEquivalentName } from '../../src/core/protocol/names.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { matchesKeywords } from '../../src/core/search/search-requests.js';
+import { entryAt } from '../support/messages.js';
 import { NodeHarness, peer } from './node-harness.js';
 
 const [NFC, NFD] = ['Ren\u00e9', 'Rene\u0301'];
@@ -60,7 +61,7 @@ describe('Unicode normalization of names', () => {
 
   test("a private message is addressed to the destination's name in its own Unicode normalization form, preferring an exact match", () => {
     const node = new NodeHarness({ peers: [peer(1)] }).receive(peer(1), rumor(NFD, 1, 'x'));
-    const send = () => node.run((core) => core.services.sendPrivate('hi', NFC)).entry.destination;
+    const send = () => node.run((core) => entryAt(core.log, core.services.sendPrivate('hi', NFC))).destination;
     expect(send()).toBe(NFD);
     node.receive(peer(1), rumor(NFC, 1, 'x'));
     expect(send()).toBe(NFC);

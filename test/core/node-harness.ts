@@ -5,10 +5,11 @@ import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
 import {
+  isRumor,
   isStatusPacket,
   type Packet,
   type Rumor,
-  rumor,
+  routeRumor,
   type Status,
   status,
   statusOf,
@@ -19,6 +20,7 @@ import { Random } from '../../src/core/protocol/random.js';
 import { type SettingName, settings } from '../../src/core/protocol/settings.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
 import { encodedSize } from '../../src/wire/codec.js';
+import { entryAt } from '../support/messages.js';
 
 interface SentPacket<P extends Packet = Packet> {
   readonly packet: P;
@@ -131,9 +133,7 @@ export class NodeHarness {
 
   /** Returns whether an origin has been replaced by a tombstone, by offering its first rumor again. */
   hasRemoved(origin: string, from: Peer): boolean {
-    const events = this.clear()
-      .receive(from, rumor(origin, 1, ''))
-      .takeEvents('dropped');
+    const events = this.clear().receive(from, routeRumor(origin, 1)).takeEvents('dropped');
     return events.some(({ reason }) => reason === 'duplicate');
   }
 
@@ -171,7 +171,7 @@ export class NodeHarness {
   }
 
   takeRumors(): readonly { readonly rumor: Rumor; readonly to: Peer }[] {
-    return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' ? [{ rumor: packet, to }] : []));
+    return this.takeSent().flatMap(({ packet, to }) => (isRumor(packet) ? [{ rumor: packet, to }] : []));
   }
 
   /** Returns the Statuses that a course node would see in the packets sent since the last call. */
@@ -201,7 +201,7 @@ export class NodeHarness {
   get log(): readonly string[] {
     const entries: string[] = [];
     for (let at = this.node.log.oldest; at < this.node.log.end; at++) {
-      const { origin, id, text } = this.node.log.at(at);
+      const { origin, id, text } = entryAt(this.node.log, at);
       entries.push(`${origin} ${id} ${text}`);
     }
     return entries;

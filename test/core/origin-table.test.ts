@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { joinOrigin } from '../../src/core/protocol/epoch.js';
-import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, isRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
 import { NodeHarness, type NodeHarnessOptions, peer } from './node-harness.js';
 
@@ -31,7 +31,7 @@ function connect(left: NodeHarness, right: NodeHarness, ms: number): { rumors: n
   const deliver = (sender: NodeHarness, from: Peer, receiver: NodeHarness, address: Peer): void => {
     for (const { packet, to } of sender.takeSent()) {
       if (to !== address) continue;
-      counts[packet.kind === 'rumor' ? 'rumors' : 'statuses']++;
+      counts[isRumor(packet) ? 'rumors' : 'statuses']++;
       receiver.receive(from, packet);
     }
   };

@@ -8,7 +8,9 @@ import {
   Capability,
   dataReply,
   dataRequest,
+  isRumor,
   LISTED_ORIGINS,
+  routeRumor,
   rumor,
   searchRequest,
   status,
@@ -140,9 +142,7 @@ describe('the anti-amplification limit', () => {
   function sentTo(node: NodeHarness): readonly string[] {
     return node
       .takeSent()
-      .flatMap(({ packet, to }) =>
-        to !== unvalidated ? [] : packet.kind === 'rumor' ? formatRumor(packet) : packet.kind,
-      );
+      .flatMap(({ packet, to }) => (to !== unvalidated ? [] : isRumor(packet) ? formatRumor(packet) : packet.kind));
   }
 
   describe('peers whose address has not been validated', () => {
@@ -240,10 +240,7 @@ describe('the anti-amplification limit', () => {
     test('a node stores a route rumor from an unvalidated peer of unknown implementation only after receiving it four times', () => {
       const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, 'x'));
       const nextIds = Array.from({ length: 4 }, () =>
-        node
-          .wait(1)
-          .receive(unvalidated, rumor('Zoe', 2, ''))
-          .node.nextId('Zoe'),
+        node.wait(1).receive(unvalidated, routeRumor('Zoe', 2)).node.nextId('Zoe'),
       );
       expect(nextIds).toEqual([2, 2, 2, 3]);
     });
@@ -283,13 +280,11 @@ describe('the anti-amplification limit', () => {
       const node = guardedNode({ extensions: 1 }).receive(unvalidated, { ...bundles, want: vector('Ann', 21).want });
       const challenge = node.takePackets('challenge')[0]?.packet.challenge ?? 0;
       expect(challenge).toBeGreaterThan(0);
-      node
-        .wait(1)
-        .receive(unvalidated, {
-          kind: 'challengeResponse',
-          response: answer(challenge),
-          status: status([], LISTED_ORIGINS, Capability.bundles),
-        });
+      node.wait(1).receive(unvalidated, {
+        kind: 'challengeResponse',
+        response: answer(challenge),
+        status: status([], LISTED_ORIGINS, Capability.bundles),
+      });
       return sentTo(node.wait(1).clear().receive(unvalidated, bundles));
     }
 

@@ -1,8 +1,10 @@
 // Tests sending, receiving and forwarding private messages (section M of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
+import { createContent } from '../../src/core/protocol/content.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
+import { entryAt } from '../support/messages.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -22,17 +24,13 @@ describe('sending private messages', () => {
 
   test('a sent private message is logged without consuming a rumor ID', () => {
     const node = nodeWithRoutes();
-    const { position, entry } = node.run((core) => core.services.sendPrivate('hi', 'Ann'));
-    expect(entry).toEqual({
-      kind: 'private',
-      origin: 'Me',
-      id: 0,
-      text: 'hi',
-      destination: 'Ann',
+    const position = node.run((core) => core.services.sendPrivate('hi', 'Ann'));
+    expect(node.node.log.at(position)).toEqual({
+      kind: 'message',
+      message: { kind: 'private', origin: 'Me', content: createContent('hi'), destination: 'Ann' },
       receivedFrom: undefined,
       at: 0,
     });
-    expect(node.node.log.at(position)).toBe(entry);
     expect(node.node.nextId('Me')).toBe(1);
   });
 
@@ -72,7 +70,7 @@ describe('receiving private messages', () => {
     expect(node.takeEvents('private')).toEqual([
       { kind: 'private', message: privateMessage('Ann', 0, 'hi', 'Me', 0), from: b },
     ]);
-    expect(node.node.log.at(node.node.log.end - 1)).toMatchObject({
+    expect(entryAt(node.node.log, node.node.log.end - 1)).toMatchObject({
       kind: 'private',
       origin: 'Ann',
       text: 'hi',

@@ -14,6 +14,7 @@ import {
   status,
 } from '../../src/core/protocol/packet.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
@@ -162,7 +163,7 @@ describe('forged fingerprints', () => {
         .receive(source, rumor('Ann', 1, 'x'))
         .clear();
       const entry = new VectorFingerprinter({
-        sorted: [Object.assign(new Origin('Ann', undefined, 0), { nextId: 2 })],
+        sorted: [Object.assign(new Origin('Ann', undefined, 0, new MessageLog()), { nextId: 2 })],
         version: 1,
       });
       for (let salt = 0; salt < 1_000; salt++) {

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { rangeDigest } from '../../src/core/delivery/receipt-issuer.js';
+import { createContent } from '../../src/core/protocol/content.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   ALL_ORIGINS,
@@ -13,12 +14,18 @@ import {
   status,
   want,
 } from '../../src/core/protocol/packet.js';
+import { rumorOrRoute } from '../support/messages.js';
 import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, vector } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const CAPABILITIES = Capability.bundles | Capability.routes;
-const range: MessageRange = { origin: 'Ann', firstId: 1, lastId: 3, digest: rangeDigest('x', 'z') };
+const range: MessageRange = {
+  origin: 'Ann',
+  firstId: 1,
+  lastId: 3,
+  digest: rangeDigest(createContent('x'), createContent('z')),
+};
 
 function receipt(holder?: string, ranges = [range]): Packet {
   const fields = { ranges, status: status([], LISTED_ORIGINS, CAPABILITIES) };
@@ -28,7 +35,7 @@ function receipt(holder?: string, ranges = [range]): Packet {
 describe('ReceiptIssuer', () => {
   const open = (storage?: FakeDurableLog) =>
     new NodeHarness({ peers: [a], settings: { extensions: 1 }, ...(storage && { storage }) });
-  const messages = (...texts: string[]) => texts.map((text, at) => rumor('Ann', at + 1, text));
+  const messages = (...texts: string[]) => texts.map((text, at) => rumorOrRoute('Ann', at + 1, text));
   const receiptsOf = (node: NodeHarness) =>
     node.takePackets('receipt').map(({ packet: { ranges, holder } }) => ({ ranges, holder }));
 

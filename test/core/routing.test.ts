@@ -6,10 +6,12 @@ import {
   dataReply,
   dataRequest,
   privateMessage,
+  routeRumor,
   rumor,
   searchReply,
   searchRequest,
 } from '../../src/core/protocol/packet.js';
+import { textOf } from '../support/messages.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -20,7 +22,7 @@ describe('RoutingTable', () => {
   test("the next hop is the neighbor that delivered the origin's newest message or route rumor", () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     expect(routes(node)).toEqual([['Ann', a, 1]]);
-    expect(routes(node.receive(b, rumor('Ann', 2, '')))).toEqual([['Ann', b, 2]]);
+    expect(routes(node.receive(b, routeRumor('Ann', 2)))).toEqual([['Ann', b, 2]]);
   });
 
   test('a duplicate or older rumor from another neighbor does not change the route', () => {
@@ -94,7 +96,7 @@ describe('routes learned from packets other than rumors', () => {
   });
 
   test('a route learned from a rumor takes precedence over a route learned from a search request', () => {
-    const node = new NodeHarness().receive(a, request).receive(b, rumor('Ann', 1, ''));
+    const node = new NodeHarness().receive(a, request).receive(b, routeRumor('Ann', 1));
     expect(routes(node.wait(60_000).receive(c, request))).toEqual([['Ann', b, 1]]);
   });
 
@@ -123,34 +125,34 @@ describe('route rumors from the reference implementation', () => {
   const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), dialect: 'reference' });
 
   test('a route rumor from the reference implementation creates a route to an unknown origin', () => {
-    expect(routes(withReferencePeer().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
+    expect(routes(withReferencePeer().receive(a, routeRumor('Ref', 1)))).toEqual([['Ref', a, 1]]);
   });
 
   test('a route rumor from the reference implementation is ordered after the previous message and before the message with the same ID', () => {
     const node = withReferencePeer()
-      .receive(a, rumor('Ref', 1, ''))
+      .receive(a, routeRumor('Ref', 1))
       .receive(b, rumor('Ref', 1, 'x'));
     expect(routes(node)).toEqual([['Ref', b, 1]]);
-    expect(routes(node.receive(a, rumor('Ref', 2, '')))).toEqual([['Ref', a, 2]]);
+    expect(routes(node.receive(a, routeRumor('Ref', 2)))).toEqual([['Ref', a, 2]]);
   });
 
   test('a duplicate or outdated route rumor from the reference implementation does not change the route', () => {
     const node = withReferencePeer()
       .receive(b, { ...vector(), dialect: 'reference' })
-      .receive(a, rumor('Ref', 1, ''));
-    expect(routes(node.receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
-    expect(routes(node.receive(a, rumor('Ref', 1, 'x')).receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
+      .receive(a, routeRumor('Ref', 1));
+    expect(routes(node.receive(b, routeRumor('Ref', 1)))).toEqual([['Ref', a, 1]]);
+    expect(routes(node.receive(a, rumor('Ref', 1, 'x')).receive(b, routeRumor('Ref', 1)))).toEqual([['Ref', a, 1]]);
   });
 
   test("a route rumor from the reference implementation is ignored if its ID is above the origin's next ID", () => {
     const node = withReferencePeer().receive(b, rumor('Ref', 1, 'x'));
-    expect(routes(node.receive(a, rumor('Ref', 3, ''), rumor('Ref', 4_000_000_000, '')))).toEqual([['Ref', b, 1]]);
+    expect(routes(node.receive(a, routeRumor('Ref', 3), routeRumor('Ref', 4_000_000_000)))).toEqual([['Ref', b, 1]]);
   });
 });
 
 describe('publishing route rumors', () => {
   const own = (harness: NodeHarness) =>
-    harness.takeRumors().map(({ rumor: { origin, id, text } }) => `${origin} ${id} ${text}`);
+    harness.takeRumors().map(({ rumor: sent }) => `${sent.origin} ${sent.id} ${textOf(sent)}`);
 
   test('route rumors are disabled by default, so the first message has ID 1', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, vector()).wait(100_000);
@@ -177,7 +179,7 @@ describe('publishing route rumors', () => {
   test('a restarted node publishes its first route rumor only after learning which IDs it used before, and picks a higher ID', () => {
     const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
-    node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), rumor('Me', 2, ''));
+    node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), routeRumor('Me', 2));
     node.wait(500);
     expect(node.node.isSettled).toBe(true);
     expect(node.node.nextId('Me')).toBe(4);

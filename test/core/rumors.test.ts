@@ -2,9 +2,10 @@
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, routeRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { ReorderBuffer } from '../../src/core/rumors/rumor-store.js';
+import { entryAt } from '../support/messages.js';
 import { rumorEntry } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';
 
@@ -75,7 +76,7 @@ describe('receiving rumors', () => {
   test('a rumor with a known ID and a different payload causes a collision event and does not replace the original', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'first')).receive(b, rumor('Ann', 1, 'second'));
     expect(node.log).toEqual(['Ann 1 first']);
-    expect(node.takeEvents('collision')).toMatchObject([{ from: b, rumor: { text: 'second' } }]);
+    expect(node.takeEvents('collision')).toMatchObject([{ from: b, rumor: { content: { payload: 'second' } } }]);
     expect(node.receive(b, rumor('Ann', 1, 'first')).takeEvents('collision')).toEqual([]);
   });
 
@@ -110,13 +111,13 @@ describe('receiving rumors', () => {
 
 describe('route rumors', () => {
   test('a route rumor consumes an ID but is not logged', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'x'));
+    const node = new NodeHarness().receive(a, routeRumor('Ann', 1), rumor('Ann', 2, 'x'));
     expect(node.log).toEqual(['Ann 2 x']);
     expect(node.node.nextId('Ann')).toBe(3);
   });
 
   test('a message with the ID of a stored route rumor replaces it and is logged', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, ''), rumor('Ann', 1, 'x'));
+    const node = new NodeHarness().receive(a, routeRumor('Ann', 1), rumor('Ann', 1, 'x'));
     expect(node.log).toEqual(['Ann 1 x']);
     expect(node.takeEvents('rumor').map(({ isNew }) => isNew)).toEqual([true, true]);
     expect(node.node.nextId('Ann')).toBe(2);
@@ -162,7 +163,7 @@ describe('log eviction', () => {
     const log = new MessageLog(1_000, 100);
     log.append(rumorEntry('Ann', 0, 'x'));
     log.append(rumorEntry('Ann', 1, LARGE));
-    expect(log.at(1).text).toBe(LARGE);
+    expect(entryAt(log, 1).text).toBe(LARGE);
     expect(log.oldest).toBe(1);
   });
 
@@ -195,7 +196,7 @@ describe('origin limits', () => {
   /** Sends route rumors for `count` fake origins and returns how many origins the node accepted. */
   function countAccepted(node: NodeHarness, from: typeof a, names: string, count: number): number {
     const before = node.node.vector().length;
-    for (let at = 0; at < count; at++) node.node.receive(rumor(`${names} ${at}`, 1, ''), from);
+    for (let at = 0; at < count; at++) node.node.receive(routeRumor(`${names} ${at}`, 1), from);
     node.takeSent();
     return node.node.vector().length - before;
   }

@@ -1,7 +1,7 @@
 // Tests that undeliverable rumors and expensive Statuses cannot starve a peer of new messages. Most tests run a star of
 // real nodes with 1 ms of link latency.
 import { describe, expect, test } from 'vitest';
-import { type Packet, type Rumor, rumor } from '../../src/core/protocol/packet.js';
+import { type Packet, type Rumor, routeRumor, rumor } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { countCalls } from './count-calls.js';
 import { NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './node-harness.js';
@@ -135,7 +135,7 @@ test.each([1_000, 1_500, 3_000])('a neighbor catches up promptly after an outage
 
 test('a message that replaces a route rumor reaches all 70 neighbors of a busy node', () => {
   const star = new Star(70).run(3_000);
-  star.hub.receive(SOURCE, rumor('Ref', 1, ''), ...[1, 2, 3, 4, 5, 6].map((id) => rumor('Bob', id, 'x')));
+  star.hub.receive(SOURCE, routeRumor('Ref', 1), ...[1, 2, 3, 4, 5, 6].map((id) => rumor('Bob', id, 'x')));
   star.run(3_000);
   expect(new Set(star.leaves.map((leaf) => leaf.node.nextId('Ref')))).toEqual(new Set([2]));
   star.hub.receive(SOURCE, rumor('Ref', 1, 'text'));

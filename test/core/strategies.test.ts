@@ -7,6 +7,7 @@ import {
   strategyHash,
 } from '../../src/core/dissemination/custom-strategy.js';
 import type { Strategy, StrategyContext, StrategyFactory } from '../../src/core/dissemination/strategy.js';
+import { toPublicRumor } from '../../src/core/dissemination/strategy-context.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { IP_UDP_HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
@@ -73,7 +74,7 @@ describe('simple broadcast mode', () => {
 });
 
 const BYTES = Uint8Array.of(1, 2, 3);
-const RUMOR = rumor('n0', 1, 'hello');
+const RUMOR = toPublicRumor(rumor('n0', 1, 'hello'));
 
 /** A strategy that never forwards rumors. */
 const idle: StrategyFactory = () => ({});
@@ -174,7 +175,10 @@ describe('custom strategies', () => {
     const counts = first.perPeer(() => 0);
     counts.set(peer, 7);
     nodes[0]?.publish('hi');
-    nodes[0]?.command(() => [first.send(rumor('n0', 1, 'hi'), peer), first.send(rumor('n0', 1, 'hi'), peer)]);
+    nodes[0]?.command(() => [
+      first.send(toPublicRumor(rumor('n0', 1, 'hi')), peer),
+      first.send(toPublicRumor(rumor('n0', 1, 'hi')), peer),
+    ]);
     network.run(10);
     expect(calls.map((call) => call.slice(0, 2))).toEqual([
       ['n0', 'rumor'],
@@ -203,15 +207,15 @@ describe('custom strategies', () => {
       Rumor,
     ];
     harness.receive(a, last, second).receive(b, last).wait(5_000);
-    expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], second]);
+    expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], toPublicRumor(second)]);
     harness.receive(b, first, second);
     expect(harness.log).toEqual(['Ann 1 text 1', 'Ann 2 text 2']);
     expect(calls.map(([, ...call]) => call)).toEqual([
-      ['rumor', last, a],
-      ['rumor', second, a],
-      ['duplicate', last, b],
-      ['rumor', first, b],
-      ['duplicate', second, b],
+      ['rumor', toPublicRumor(last), a],
+      ['rumor', toPublicRumor(second), a],
+      ['duplicate', toPublicRumor(last), b],
+      ['rumor', toPublicRumor(first), b],
+      ['duplicate', toPublicRumor(second), b],
     ]);
   });
 
@@ -228,7 +232,7 @@ describe('custom strategies', () => {
     ],
     [
       'a string instead of a rumor',
-      (node: StrategyContext) => node.send(RUMOR.text as unknown as Rumor, node.peers.at(0) as Peer),
+      (node: StrategyContext) => node.send(RUMOR.text as unknown as typeof RUMOR, node.peers.at(0) as Peer),
       /must be a rumor.*"hello"$/,
     ],
     [
@@ -253,7 +257,7 @@ describe('custom strategies', () => {
           seen.push(
             node.peers.length,
             values.get(peer),
-            node.send(rumor('n0', 1, 'hi'), peer),
+            node.send(toPublicRumor(rumor('n0', 1, 'hi')), peer),
             node.sendMessage(BYTES, peer),
           );
         },

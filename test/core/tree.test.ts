@@ -6,6 +6,7 @@ import type { Peer } from '../../src/core/protocol/context.js';
 import {
   ALL_ORIGINS,
   Capability,
+  isRumor,
   type Packet,
   rumor,
   status,
@@ -41,9 +42,7 @@ function sentEntries(node: NodeHarness): readonly string[] {
 
 /** Returns the neighbors that were sent a rumor or a tree entry. */
 function reachedBy(node: NodeHarness): ReadonlySet<Peer> {
-  return new Set(
-    node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' || packet.kind === 'tree' ? [to] : [])),
-  );
+  return new Set(node.takeSent().flatMap(({ packet, to }) => (isRumor(packet) || packet.kind === 'tree' ? [to] : [])));
 }
 
 /** Returns the sent packets that fail to decode after encoding. */

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { linksBetween } from '../support/graphs.js';
+import { entryAt } from '../support/messages.js';
 import { Simulator } from '../support/simulator.js';
 import { IS_THOROUGH } from '../support/thorough.js';
 
@@ -68,6 +69,6 @@ test.each(['tree', 'mongering'] as const)(
     network.startNode(2, 'lost');
     const { log } = network.node(2);
     network.runUntil(() => log.end >= runs.flat().length, 30_000);
-    expect(Array.from({ length: log.end }, (_, position) => log.at(position).text)).toEqual(runs.flat());
+    expect(Array.from({ length: log.end }, (_, position) => entryAt(log, position).text)).toEqual(runs.flat());
   },
 );

@@ -2,10 +2,11 @@
 // ring. The checker must report the expected requirement and must not report any other node.
 
 import { describe, expect, test } from 'vitest';
-import { type Packet, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
+import { isRumor, type Packet, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork } from '../support/memory-network.js';
+import { rumorOrRoute, textOf } from '../support/messages.js';
 import { attachChecker, formatViolations } from '../testbed/checker/traffic/attach-checker.js';
 import { type InjectedBug, injectBug } from '../testbed/checker/traffic/inject-bug.js';
 
@@ -20,7 +21,7 @@ interface BugContext {
 }
 
 const isRumorOf = (packet: Packet, own: boolean): packet is Rumor =>
-  packet.kind === 'rumor' && (packet.origin === NAME) === own;
+  isRumor(packet) && (packet.origin === NAME) === own;
 const fields = (packet: Packet) => (packet.kind === 'status' ? packet.want : []);
 
 /** Makes the node reply to every Status with a Status that makes no progress. */
@@ -34,8 +35,9 @@ function replyToEveryStatus({ network }: BugContext): InjectedBug {
   };
 }
 
-function encodeReversed({ origin, id, text }: Rumor): Uint8Array {
-  const [name, words] = [new TextEncoder().encode(origin), new TextEncoder().encode(text)];
+function encodeReversed(sent: Rumor): Uint8Array {
+  const { origin, id } = sent;
+  const [name, words] = [new TextEncoder().encode(origin), new TextEncoder().encode(textOf(sent))];
   const fields = [26, words.length, ...words, 16, id, 10, name.length, ...name];
   return Uint8Array.of(18, fields.length, ...fields);
 }
@@ -58,7 +60,7 @@ const BUGS: readonly (readonly [requirement: string, bug: string, make: (context
     () => ({
       replace: (packet) => [
         isRumorOf(packet, true)
-          ? rumor(packet.origin, packet.id + 1, packet.text)
+          ? rumorOrRoute(packet.origin, packet.id + 1, textOf(packet))
           : packet.kind === 'status'
             ? status(
                 fields(packet).map(({ identifier, nextId }) =>
@@ -73,7 +75,9 @@ const BUGS: readonly (readonly [requirement: string, bug: string, make: (context
     'G1',
     'starts its rumor IDs at 0',
     () => ({
-      replace: (packet) => [isRumorOf(packet, true) ? rumor(packet.origin, packet.id - 1, packet.text) : packet],
+      replace: (packet) => [
+        isRumorOf(packet, true) ? rumorOrRoute(packet.origin, packet.id - 1, textOf(packet)) : packet,
+      ],
     }),
   ],
   [
@@ -115,7 +119,7 @@ const BUGS: readonly (readonly [requirement: string, bug: string, make: (context
     'I6',
     'changes the text of forwarded rumors',
     () => ({
-      replace: (packet) => [isRumorOf(packet, false) ? rumor(packet.origin, packet.id, `${packet.text}!`) : packet],
+      replace: (packet) => [isRumorOf(packet, false) ? rumor(packet.origin, packet.id, `${textOf(packet)}!`) : packet],
     }),
   ],
   [
@@ -145,7 +149,7 @@ const BUGS: readonly (readonly [requirement: string, bug: string, make: (context
     'W5',
     'encodes the text of a rumor before its ID',
     () => ({
-      replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? encodeReversed(packet) : packet],
+      replace: (packet) => [isRumor(packet) && textOf(packet).length < 20 ? encodeReversed(packet) : packet],
     }),
   ],
 ];
@@ -161,7 +165,7 @@ function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, ro
   const checker = attachChecker(network);
   const lastRumor = new Map<number, number>();
   const recordRumor: InjectedBug['ignores'] = (packet, from) => {
-    if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
+    if (isRumor(packet)) lastRumor.set(from.index, network.now);
     return false;
   };
   if (make !== undefined) injectBug(network, FAULTY_NODE, { ignores: recordRumor, ...make({ network, lastRumor }) });

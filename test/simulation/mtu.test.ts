@@ -13,6 +13,7 @@ import { encode } from '../../src/wire/codec.js';
 import { seededBytes } from '../support/bytes.js';
 import { linksBetween } from '../support/graphs.js';
 import { MemoryNetwork } from '../support/memory-network.js';
+import { entryAt } from '../support/messages.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { Simulator, type SimulatorOptions } from '../support/simulator.js';
 
@@ -23,7 +24,7 @@ const mtu =
 
 function texts(network: Simulator, node: number): readonly string[] {
   const { log } = network.node(node);
-  return Array.from({ length: log.end }, (_, at) => log.at(at).text);
+  return Array.from({ length: log.end }, (_, at) => entryAt(log, at).text);
 }
 
 describe.each([

@@ -7,6 +7,7 @@ import type { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.
 import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
 import { isEqual, seededBytes } from '../support/bytes.js';
 import { linksBetween } from '../support/graphs.js';
+import { entryAt } from '../support/messages.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { Simulator } from '../support/simulator.js';
 import { IS_THOROUGH } from '../support/thorough.js';
@@ -34,7 +35,7 @@ function send(network: Simulator, from: number, to: number, text: string): boole
 
 function countReceived(network: Simulator, node: number, text: string): number {
   const { log } = network.node(node);
-  return Array.from({ length: log.end }, (_, at) => log.at(at)).filter((entry) => entry.text === text).length;
+  return Array.from({ length: log.end }, (_, at) => entryAt(log, at)).filter((entry) => entry.text === text).length;
 }
 
 function countRepairPackets({ counters: { byKind } }: Simulator): number {

@@ -2,10 +2,11 @@
 
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
+  isRumor,
   isStatusPacket,
   type Packet,
   type Rumor,
-  rumor,
+  routeRumor,
   type Status,
   status,
   statusOf,
@@ -15,6 +16,7 @@ import {
 import { Random } from '../../src/core/protocol/random.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import type { MemoryNetwork, MemoryPeer } from './memory-network.js';
+import { rumorOrRoute, textOf } from './messages.js';
 
 interface GoNodeOptions {
   readonly name: string;
@@ -65,7 +67,7 @@ export class GoNode {
   }
 
   publish(text: string): void {
-    const next = rumor(this.options.name, this.nextId(this.options.name), text);
+    const next = rumorOrRoute(this.options.name, this.nextId(this.options.name), text);
     this.storeRumor(next);
     this.monger(next, this.pickPeer(undefined));
   }
@@ -83,12 +85,12 @@ export class GoNode {
     const packet = decode(bytes, 'course');
     if (typeof packet === 'string' || packet.kind === 'bundle') return;
     if (!this.peers.includes(from)) this.peers.push(from);
-    if (packet.kind === 'rumor') this.receiveRumor(packet, from);
+    if (isRumor(packet)) this.receiveRumor(packet, from);
     if (isStatusPacket(packet) && packet.kind !== 'routeRumorAck') this.receiveStatus(statusOf(packet), from);
   }
 
   private receiveRumor(one: Rumor, from: MemoryPeer): void {
-    if (this.options.reference && one.text === '')
+    if (this.options.reference && one.kind === 'routeRumor')
       return this.send(
         { kind: 'routeRumorAck', origin: one.origin, status: status([], undefined, 0, 'reference') },
         from,
@@ -143,14 +145,14 @@ export class GoNode {
 
   /** Sends a route rumor to every peer. The rumor carries the next ID but does not consume it. */
   private sendRouteRumors(): void {
-    for (const peer of this.peers) this.send(rumor(this.options.name, this.nextId(this.options.name), ''), peer);
+    for (const peer of this.peers) this.send(routeRumor(this.options.name, this.nextId(this.options.name)), peer);
   }
 
   private storeRumor(one: Rumor): void {
     const known = this.rumors.get(one.origin);
     if (known === undefined) this.rumors.set(one.origin, [one]);
     else known.push(one);
-    if (one.text !== '') this.texts.push(one.text);
+    if (one.kind === 'rumor') this.texts.push(textOf(one));
   }
 
   private pickPeer(except: MemoryPeer | undefined): MemoryPeer | undefined {
@@ -161,7 +163,7 @@ export class GoNode {
   private send(packet: Packet, to: MemoryPeer): void {
     const bytes = encode(packet, 'course');
     if (bytes.length > LIMITS.datagramBytes) return void this.sentCounts.tooLarge++;
-    if (packet.kind === 'rumor') this.sentCounts.rumors++;
+    if (isRumor(packet)) this.sentCounts.rumors++;
     else this.sentCounts.statuses++;
     this.network.send(bytes, this.address, to);
   }

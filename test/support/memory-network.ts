@@ -2,7 +2,7 @@
 // optional loss, duplication and reordering. `MemoryNode` connects a real `Endpoint` to that network.
 
 import type { FileSharing } from '../../src/core/files/files.js';
-import type { Node, NodeOptions, PositionedEntry } from '../../src/core/node.js';
+import type { Node, NodeOptions } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
@@ -15,6 +15,7 @@ import type { EncryptionOptions } from '../../src/wire/encryption/cipher-suite.j
 import { Endpoint } from '../../src/wire/endpoint.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { LinkRules } from './link-rules.js';
+import { entryAt } from './messages.js';
 
 /** Conditions that apply to every link. Probabilities range from 0 to 1, and delays are in milliseconds. */
 export interface LinkConditions {
@@ -167,7 +168,7 @@ export class MemoryNode {
     return value;
   }
 
-  publish(text: string): PositionedEntry {
+  publish(text: string): number {
     return this.command((node) => node.publish(text));
   }
 
@@ -177,7 +178,7 @@ export class MemoryNode {
 
   texts(): readonly string[] {
     const { log } = this.node;
-    return Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index).text);
+    return Array.from({ length: log.end - log.oldest }, (_, index) => entryAt(log, log.oldest + index).text);
   }
 
   /** Stops the node immediately, as if its process had been killed. */

@@ -1,7 +1,7 @@
 // A synchronous wrapper around `EmulatedEngine` for protocol simulations.
 
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
-import type { Node, PositionedEntry } from '../../src/core/node.js';
+import type { Node } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -100,7 +100,7 @@ export class Simulator {
     return this.network.act(node, command);
   }
 
-  publish(node: number, text: string): PositionedEntry {
+  publish(node: number, text: string): number {
     return this.act(node, (at) => at.publish(text));
   }
 

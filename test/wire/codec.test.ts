@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
-import { type Dialect, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
+import { type Dialect, rumor, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type ExplainedField, explain } from '../../src/wire/explain.js';
@@ -75,10 +75,12 @@ describe('encoding of malformed Unicode', () => {
   test.each(['\ud800', 'a\udc00b', '\ud83d\ud83d\ude00', `${'x'.repeat(40)}\ud800`, `\ud800${'é'.repeat(20_000)}`])(
     'encode replaces the unpaired surrogate in %j with U+FFFD, and encodedSize agrees',
     (text) => {
-      const packet = { kind: 'rumor', origin: 'A', id: 1, text, raw: undefined, cluster: undefined } as const;
+      const packet = rumor('A', 1, text);
       const bytes = encode(packet, 'course');
       expect(bytes.length).toBe(encodedSize(packet));
-      expect(decode(bytes, 'course')).toMatchObject({ text: new TextDecoder().decode(new TextEncoder().encode(text)) });
+      expect(decode(bytes, 'course')).toMatchObject({
+        content: { payload: new TextDecoder().decode(new TextEncoder().encode(text)) },
+      });
     },
   );
 });

@@ -7,6 +7,7 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, LISTED_ORIGINS, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { bundle, decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { DecodeCache } from '../../src/wire/decode-cache.js';
+import { rumorOrRoute } from '../support/messages.js';
 import { field, fromHex } from './support/hex.js';
 
 const read = (hex: string) => decode(fromHex(hex.replaceAll(' ', '')), 'course');
@@ -61,7 +62,11 @@ describe('decoding of unknown fields', () => {
 
 describe('decoding of reordered and repeated fields', () => {
   test('decode accepts fields in any order', () => {
-    expect(read(field('12', '1a0548656c6c6f 1001 0a0141'))).toMatchObject({ origin: 'A', id: 1, text: 'Hello' });
+    expect(read(field('12', '1a0548656c6c6f 1001 0a0141'))).toMatchObject({
+      origin: 'A',
+      id: 1,
+      content: { payload: 'Hello' },
+    });
     expect(read(field('1a', '120141', field('0a', '1002 0a03414243')))).toEqual({
       kind: 'routeRumorAck',
       origin: 'A',
@@ -166,7 +171,7 @@ describe('decoding of rumors', () => {
     ['reserved fields that earlier versions wrote', '12150a014110011a0548656c6c6f8001ac02aa01023ff1'],
     ['a leading unknown field', '120e20010a014110011a0548656c6c6f'],
     ['a leading unknown field numbered 32', '120f8002010a014110011a0548656c6c6f'],
-    ['a missing field', '12030a0141'],
+    ['a missing field', '12030a0141', 'routeRumor'],
     ['a duplicate field', '120f0a01420a014110011a0548656c6c6f'],
     ['an overlong ID', '120d0a01411081001a0548656c6c6f'],
     ['an overlong length', '120d0a81004110011a0548656c6c6f'],
@@ -174,13 +179,13 @@ describe('decoding of rumors', () => {
     ['invalid UTF-8 in the payload', '12080a014110011a01ff'],
     ['invalid UTF-8 in the origin', '12080a01ff10011a0141'],
     ['a UTF-8-encoded surrogate', '120a0a014110011a03eda080'],
-  ])('the codec preserves the original bytes of a rumor with %s', (_, hex) => {
-    expect(read(hex)).toMatchObject({ kind: 'rumor', raw: fromHex(hex).subarray(2) });
+  ])('the codec preserves the original bytes of a rumor with %s', (_, hex, kind = 'rumor') => {
+    expect(read(hex)).toMatchObject({ kind, raw: fromHex(hex).subarray(2) });
     expect(rewritten(hex)).toBe(hex);
   });
 
   test('decode replaces invalid UTF-8 with U+FFFD and preserves a byte order mark', () => {
-    expect(read('12080a014110011a01ff')).toMatchObject({ text: '\ufffd' });
+    expect(read('12080a014110011a01ff')).toMatchObject({ content: { payload: '\ufffd' } });
     expect(read('120b0a014110011a04efbbbf41')).toEqual(rumor('A', 1, '\ufeffA'));
   });
 
@@ -219,7 +224,7 @@ describe('memory ownership of decoded packets', () => {
 
 const name = fc.string({ maxLength: 5 });
 const cachedPacket = fc.oneof(
-  fc.tuple(name, fc.nat(3), name).map(([origin, id, text]) => rumor(origin, id, text)),
+  fc.tuple(name, fc.nat(3), name).map(([origin, id, text]) => rumorOrRoute(origin, id, text)),
   fc.array(fc.tuple(name, fc.nat(3)), { maxLength: 4 }).map((wants) =>
     status(
       wants.map(([origin, next]) => want(origin, next)),

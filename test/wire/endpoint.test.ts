@@ -11,6 +11,7 @@ import {
   type Packet,
   privateMessage,
   type Rumor,
+  routeRumor,
   rumor,
   searchReply,
   searchRequest,
@@ -121,7 +122,7 @@ test('a node counts invalid and self-addressed datagrams by drop reason and does
 test('a node translates private messages between the wire formats of the EPFL course and the reference implementation', () => {
   const { openPeer } = openNode();
   const [course, reference] = [openPeer(1, 'course'), openPeer(2, 'reference')];
-  reference.send(status([], ALL_ORIGINS, 0, 'reference'), rumor('R', 1, ''));
+  reference.send(status([], ALL_ORIGINS, 0, 'reference'), routeRumor('R', 1));
   course.send(rumor('C', 1, 'x'));
   course.send(privateMessage('C', 0, 'from C', 'R', 9));
   reference.send(privateMessage('R', 0, 'from R', 'C', 9));

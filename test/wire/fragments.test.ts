@@ -10,6 +10,7 @@ import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragment
 import { pathProbe } from '../../src/wire/message-format.js';
 import { seededBytes } from '../support/bytes.js';
 import { MemoryNetwork } from '../support/memory-network.js';
+import { textOf } from '../support/messages.js';
 
 const LONG_RUMOR = rumor('S', 1, 'x'.repeat(3_000));
 const FRAGMENTS = splitPacket(encode(LONG_RUMOR, 'course'));
@@ -79,7 +80,7 @@ describe('fragments and probes at an endpoint', () => {
     send(...fragments);
     expect([drops(), node.texts()]).toEqual([{ 'bad-fragment': 1 }, []]);
     send(...FRAGMENTS);
-    expect(node.texts()).toEqual([LONG_RUMOR.text]);
+    expect(node.texts()).toEqual([textOf(LONG_RUMOR)]);
   });
 
   test('fragments from spoofed addresses do not evict those of a validated peer', () => {
@@ -89,7 +90,7 @@ describe('fragments and probes at an endpoint', () => {
     for (let index = 2; index < 5_000; index++)
       network.send(encode(FIRST, 'course'), network.peer(index), network.peer(0));
     send(LAST);
-    expect(node.texts()).toEqual([LONG_RUMOR.text]);
+    expect(node.texts()).toEqual([textOf(LONG_RUMOR)]);
   });
 
   test('a node acknowledges a probe without padding and never replies to an acknowledgment', () => {
@@ -124,9 +125,9 @@ describe('fragments and probes at an endpoint', () => {
 
   test('a peer without the capability receives a large rumor in one datagram', () => {
     const { node, received, send } = openNode({ amplificationLimit: 0 });
-    node.publish(LONG_RUMOR.text);
+    node.publish(textOf(LONG_RUMOR));
     send(status([]));
-    expect(received.map((bytes) => decode(bytes, 'course'))).toEqual([rumor('A', 1, LONG_RUMOR.text)]);
+    expect(received.map((bytes) => decode(bytes, 'course'))).toEqual([rumor('A', 1, textOf(LONG_RUMOR))]);
   });
 });
 

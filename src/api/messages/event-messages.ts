@@ -44,7 +44,7 @@ export function toEventKinds(requested: readonly ApiKind[]): ReadonlySet<EventKi
 type Details = Parameters<typeof TraceEvent.fromPartial>[0];
 
 const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K }>) => Details } = {
-  client: (event) => ({ ...toPublicContent(event), destination: event.destination ?? '' }),
+  client: (event) => ({ ...toPublicContent(event.content), destination: event.destination ?? '' }),
   simple: ({ from, message }) => ({ peer: formatAddress(from), origin: message.originalName, text: message.contents }),
   rumor: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: event.isNew }),
   released: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: true }),
@@ -103,5 +103,5 @@ export function toSearchMatch({ fileName, metahash, node, chunks, chunkCount }: 
 }
 
 function rumorDetails({ rumor }: { rumor: Rumor }): Details {
-  return { ...splitOrigin(rumor.origin), id: rumor.id, ...toPublicContent(rumor) };
+  return { ...splitOrigin(rumor.origin), id: rumor.id, ...toPublicContent(rumor.content) };
 }

@@ -3,10 +3,11 @@
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { toPublicContent } from '../../core/protocol/content.js';
-import { nodeNameOf, splitOrigin } from '../../core/protocol/epoch.js';
+import { splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { clusterRequiredError, validateTopic } from '../../core/protocol/validation.js';
-import { gapOf, type LogEntry, type LogEntryKind, type SkippedRange } from '../../core/rumors/log.js';
+import { clusterRequiredError, validateAttribute } from '../../core/protocol/validation.js';
+import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
+import type { EntryFilter, VisibleEntry } from '../../core/rumors/log-reader.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import { enumToString, stringToEnum } from './enums.js';
 
@@ -20,29 +21,19 @@ const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
 /**
  * Converts a log entry to a NodeMessage.
  *
- * @param position Zero-based position of the entry in the log.
  * @param wallTime Converts a time on the node's clock to milliseconds since the Unix epoch.
  * @param resumeToken Token that resumes reading after this entry.
  */
-export function toMessage(
-  entry: LogEntry,
-  position: number,
-  wallTime: (at: number) => number,
-  resumeToken: string,
-): NodeMessage {
-  const gap = gapOf(entry);
-  const { text, data, topic } = toPublicContent(entry);
+export function toMessage(entry: VisibleEntry, wallTime: (at: number) => number, resumeToken: string): NodeMessage {
   return {
     kind: KINDS[entry.kind],
     ...splitOrigin(entry.origin),
     id: entry.id,
-    text: gap === undefined ? text : '',
-    data,
-    topic,
-    gap: gap && toGap(gap),
+    ...toPublicContent(entry.content),
+    gap: entry.gap && toGap(entry.gap),
     receivedFrom: entry.receivedFrom === undefined ? '' : formatAddress(entry.receivedFrom),
     acceptTime: toTimestamp(wallTime(entry.at)),
-    offset: BigInt(position + 1),
+    offset: BigInt(entry.position + 1),
     destination: entry.destination ?? '',
     resumeToken,
     node: '',
@@ -51,24 +42,6 @@ export function toMessage(
 
 export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {
   return { firstId, lastId, reason: stringToEnum(GapReason, reason) };
-}
-
-/**
- * Estimates the encoded size of a message, in bytes. For non-ASCII text, the actual size can be up to three times the
- * estimate.
- */
-export function estimateMessageBytes(entry: LogEntry): number {
-  return entry.text.length + (entry.cluster?.topic?.length ?? 0) + entry.origin.length + 48;
-}
-
-/** A filter for log entries. An undefined field matches every entry. */
-export interface EntryFilter {
-  readonly kind: LogEntryKind | undefined;
-  readonly origin: string | undefined;
-  /** If set, matches only the private messages that were sent by or to the node with this name. */
-  readonly conversation: string | undefined;
-  /** If set, matches only the rumors with this topic, and gaps, which may hide such rumors. */
-  readonly topic: string | undefined;
 }
 
 /**
@@ -89,7 +62,7 @@ export function toEntryFilter(filter: MessageFilter | undefined, isInCluster: bo
     );
   if (topic !== '') {
     if (!isInCluster) throw clusterRequiredError();
-    validateTopic(topic);
+    validateAttribute('topic', topic);
     if (conversation !== '' || kind === 'private' || kind === 'simple')
       throw invalidRequest('only rumors have topics; remove the topic or the filter for private or simple messages');
   }
@@ -99,13 +72,6 @@ export function toEntryFilter(filter: MessageFilter | undefined, isInCluster: bo
     origin: origin || undefined,
     conversation: conversation || undefined,
   };
-}
-
-export function matchesFilter(entry: LogEntry, { kind, origin, conversation, topic }: EntryFilter): boolean {
-  if (topic !== undefined && entry.cluster?.topic !== topic && entry.kind !== 'gap') return false;
-  if (kind !== undefined && entry.kind !== kind && !(kind === 'rumor' && entry.kind === 'gap')) return false;
-  if (entry.isRetry === true || (origin !== undefined && nodeNameOf(entry.origin) !== origin)) return false;
-  return conversation === undefined || entry.origin === conversation || entry.destination === conversation;
 }
 
 function toKind(requested: MessageKind): LogEntryKind | undefined {

@@ -6,7 +6,8 @@
 
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import type { LogEntry } from '../../core/rumors/log.js';
+import { MessageLog } from '../../core/rumors/log.js';
+import { summarize } from '../../core/rumors/log-entry.js';
 
 /** A sequence of consecutively numbered entries, such as a node's message log or a network's event log. */
 interface NumberedLog {
@@ -14,8 +15,6 @@ interface NumberedLog {
   readonly oldest: number;
   /** Position after the newest entry. */
   readonly end: number;
-  /** Returns the entry at a position, which must still be retained. */
-  at(position: number): object;
 }
 
 /** The position at which to resume. If `logReset` is true, the token came from another log and reading starts over. */
@@ -120,21 +119,28 @@ const NO_CHECKSUM = 0;
 
 /**
  * Returns a nonzero 30-bit checksum of an entry, or `NO_CHECKSUM` if the entry is not retained. Hashing a prefix of the
- * text is enough because the origin and the ID already distinguish rumors.
+ * payload is enough because the origin and the ID already distinguish rumors. Only a message log can be restored from a
+ * backup, so the entries of other logs all have the same checksum.
  */
 function checksumAt(log: NumberedLog, position: number): number {
   if (position < log.oldest) return NO_CHECKSUM;
-  const { origin = '', id = 0, text = '' } = log.at(position) as Partial<LogEntry>;
-  return mix(mix(id, origin, origin.length), text, 24) >>> 2 || 1;
+  if (!(log instanceof MessageLog)) return 1;
+  const entry = log.at(position);
+  const { origin, id } = summarize(entry);
+  const payload = entry.kind === 'gap' ? entry.gap.reason : entry.message.content.payload;
+  return mix(mix(id, origin, origin.length), payload, 24) >>> 2 || 1;
 }
 
 /**
- * Mixes a prefix of `text` into a hash, with one multiplication per character. The general-purpose `fingerprint` hash
+ * Mixes a prefix of `value` into a hash, with one multiplication per element. The general-purpose `fingerprint` hash
  * is not used because it made watches about 10% slower.
  */
-function mix(hash: number, text: string, maxLength: number): number {
+function mix(hash: number, value: string | Uint8Array, maxLength: number): number {
   let mixed = hash;
-  for (let at = 0; at < text.length && at < maxLength; at++)
-    mixed = Math.imul(mixed ^ text.charCodeAt(at), 2_654_435_761);
+  for (let at = 0; at < value.length && at < maxLength; at++)
+    mixed = Math.imul(
+      mixed ^ (typeof value === 'string' ? value.charCodeAt(at) : (value[at] as number)),
+      2_654_435_761,
+    );
   return mixed ^ (mixed >>> 15);
 }

@@ -8,7 +8,7 @@ import type { CallContext } from 'nice-grpc-common';
 import { validateEpoch } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { MessageLog } from '../../core/rumors/log.js';
+import { type EntryFilter, type ReadLimits, readLog } from '../../core/rumors/log-reader.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
@@ -31,7 +31,7 @@ import { textSize } from '../../wire/protobuf.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
-import { type EntryFilter, estimateMessageBytes, matchesFilter, toEntryFilter } from '../messages/log-messages.js';
+import { toEntryFilter } from '../messages/log-messages.js';
 import { type PageSizeLimits, resolvePageSize } from '../messages/pages.js';
 import {
   decodeResumeToken,
@@ -79,49 +79,11 @@ function readPage(context: ReadonlyServiceContext, request: ListMessagesRequest)
     pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
   const { found, position, hasMore } = readLog(log, start, filter, limits, newestFirst);
   return {
-    messages: found.map(context.messageAt),
+    messages: found.map(context.toMessage),
     nextPageToken: hasMore ? resumeTokenAt(newestFirst ? position + 2 : position) : '',
     resumeToken: resumeTokenAt(newestFirst ? Math.max(0, start + 1) : position),
     explanation: '',
   };
-}
-
-/** Limits on a single read of the log. `entries` counts scanned entries, whether or not they match the filter. */
-interface ReadLimits {
-  readonly messages: number;
-  readonly bytes: number;
-  readonly entries: number;
-}
-
-/**
- * Scans the log from `start` until a limit is reached. Returns the positions of the matching entries and the position
- * at which to continue. Throws RESUME_TOKEN_EXPIRED if an entry is no longer retained.
- */
-function readLog(
-  log: MessageLog,
-  start: number,
-  filter: EntryFilter,
-  limits: ReadLimits,
-  isBackward = false,
-): { readonly found: readonly number[]; readonly position: number; readonly hasMore: boolean } {
-  const seek = (from: number): number => (isBackward ? log.seekBack(from, filter) : log.seek(from, filter));
-  const found: number[] = [];
-  let bytes = 0;
-  let position = seek(start);
-  const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < log.end);
-  for (
-    let scanned = 0;
-    hasMore() && scanned < limits.entries && found.length < limits.messages && bytes < limits.bytes;
-    scanned++
-  ) {
-    const entry = log.at(position);
-    if (matchesFilter(entry, filter)) {
-      found.push(position);
-      bytes += estimateMessageBytes(entry);
-    }
-    position = seek(position + (isBackward ? -1 : 1));
-  }
-  return { found, position, hasMore: hasMore() };
 }
 
 /**
@@ -248,8 +210,8 @@ function readNextResponse(
   if (first === undefined) return { messages: undefined, next };
   return {
     messages: isCatchingUp
-      ? toBatchResponse(found.map(context.messageAt), context.resumeTokenAt(next))
-      : context.responseAt(first),
+      ? toBatchResponse(found.map(context.toMessage), context.resumeTokenAt(next))
+      : context.responseFor(first),
     next,
   };
 }

@@ -8,13 +8,14 @@ import type { CallContext } from 'nice-grpc-common';
 import { rangeDigest } from '../../core/delivery/receipt-issuer.js';
 import type { ReplicaRequest } from '../../core/delivery/replica-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
-import type { Node, PositionedEntry } from '../../core/node.js';
-import { type Content, contentKey, createContent } from '../../core/protocol/content.js';
+import type { Node } from '../../core/node.js';
+import { type Content, contentKey, createContent, pickAttributes } from '../../core/protocol/content.js';
 import { formatOrigin, joinOrigin, splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
-import { checkPrivateContent, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
+import { toPrivateText, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
+import { summarize } from '../../core/rumors/log-entry.js';
 import type {
   BatchSendMessagesRequest,
   BatchSendMessagesResponse,
@@ -102,7 +103,7 @@ export class MessageSender {
       origin: joinOrigin(response.origin, response.epoch ?? ''),
       firstId: response.id - messages.length + 1,
       lastId: response.id,
-      digest: rangeDigest(contentKey(messages[0] as Content), contentKey(messages.at(-1) as Content)),
+      digest: rangeDigest(messages[0] as Content, messages.at(-1) as Content),
     };
     await this.awaitReplicas(range, minReplicas, (_, replicas) => 1 + replicas.count() >= minReplicas, wait);
     return response;
@@ -153,14 +154,15 @@ export class MessageSender {
     const { control, resumeTokenAt } = this.context;
     const { storage } = control;
     await control.ready(signal);
-    if (destination !== '') await awaitRoute(control, { text: (messages[0] as Content).text, destination }, signal);
-    const publishAt = (node: Node, index: number): PositionedEntry => {
+    if (destination !== '')
+      await awaitRoute(control, { text: toPrivateText(messages[0] as Content), destination }, signal);
+    const publishAt = (node: Node, index: number): number => {
       const content = messages[index] as Content;
       if (index === 0 && !node.simple) checkRemainingIds(node, messages);
-      const publish = (): PositionedEntry =>
+      const publish = (): number =>
         destination === ''
           ? node.publish(content, request && { requestId: request.requestId, index })
-          : node.services.sendPrivate(content.text, destination);
+          : node.services.sendPrivate(toPrivateText(content), destination);
       if (storage === undefined || request === undefined) return publish();
       return storage.withRequest({ ...request, index, count: messages.length }, publish);
     };
@@ -169,9 +171,10 @@ export class MessageSender {
     const published = control.clock.isVirtual
       ? messages.map((_, index) => control.command((node) => publishAt(node, index)))
       : control.command((node) => messages.map((_, index) => publishAt(node, index)));
-    const { entry, position } = published.at(-1) as PositionedEntry;
+    const position = published.at(-1) as number;
+    const { origin, id } = summarize(this.context.log.at(position));
     this.onPublish(submission);
-    const response = { ...splitOrigin(entry.origin), id: entry.id, resumeToken: resumeTokenAt(position + 1) };
+    const response = { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return respondOnceSaved().catch((error: unknown) => {
@@ -187,18 +190,23 @@ export class MessageSender {
  * Returns the message of a SendMessage request. Throws INVALID_REQUEST if its fields are invalid or contradict each
  * other, INVALID_STATE if they require a cluster, and INVALID_TEXT or TEXT_TOO_LONG for an invalid payload.
  */
-export function readContent({ text, data, topic, destination }: SendMessageRequest, isInCluster: boolean): Content {
-  const content = createContent(data === undefined || (text !== '' && data.length === 0) ? text : data, topic);
+export function readContent(request: SendMessageRequest, isInCluster: boolean): Content {
+  const { text, data, destination } = request;
+  const content = createContent(
+    data === undefined || (text !== '' && data.length === 0) ? text : data,
+    pickAttributes(request),
+  );
   validateAttributes(content, isInCluster);
-  if (text !== '' && content.cluster?.isBinary === true)
+  if (text !== '' && content.payload !== text)
     throw invalidRequest('text and data are mutually exclusive; set only one of them');
-  if (destination !== '') checkPrivateContent(content);
+  if (destination !== '') toPrivateText(content);
   validatePayload(content);
   return content;
 }
 
 /** Returns the messages of a batch. Throws like `readContent`, also if the batch is empty or too large. */
-function readBatch({ texts, data, topic }: BatchSendMessagesRequest, isInCluster: boolean): readonly Content[] {
+function readBatch(request: BatchSendMessagesRequest, isInCluster: boolean): readonly Content[] {
+  const { texts, data } = request;
   const payloads = data.length > 0 ? data : texts;
   if (payloads.length === 0) throw invalidRequest('the batch is empty; texts must contain at least one message');
   if (payloads.length > LIMITS.sendBatchMessages)
@@ -207,7 +215,8 @@ function readBatch({ texts, data, topic }: BatchSendMessagesRequest, isInCluster
       'sendBatchMessages',
       `the batch has ${payloads.length} messages (limit: ${LIMITS.sendBatchMessages}); split it into smaller batches`,
     );
-  const messages = payloads.map((payload) => createContent(payload, topic));
+  const attributes = pickAttributes(request);
+  const messages = payloads.map((payload) => createContent(payload, attributes));
   validateAttributes(messages[0] as Content, isInCluster);
   if (texts.length > 0 && data.length > 0)
     throw invalidRequest('texts and data are mutually exclusive; send text and binary messages in separate batches');
@@ -237,7 +246,7 @@ function withIndex(
   messages: readonly Content[],
   index: number,
 ): PeersterError {
-  const field = messages[index]?.cluster?.isBinary === true ? 'data' : 'texts';
+  const field = typeof messages[index]?.payload === 'string' ? 'texts' : 'data';
   const error = new PeersterError(code, `${field}[${index}]: ${message}`, { ...metadata, index: String(index) });
   return Object.assign(error, { limitName });
 }
@@ -276,6 +285,6 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Pu
  * entries, so if the message is no longer at `position`, the token points to the oldest entry instead.
  */
 function resumeTokenAfter({ log, resumeTokenAt }: ServiceContext, id: number, position: number): string {
-  const isMoved = position >= log.next || (position >= log.oldest && log.at(position).id !== id);
+  const isMoved = position >= log.next || (position >= log.oldest && summarize(log.at(position)).id !== id);
   return resumeTokenAt(isMoved ? log.oldest : position + 1);
 }

@@ -1,7 +1,9 @@
 // The WatchEvents handler. Unlike messages, events are not stored in a log, so each watcher has its own bounded queue.
 
+import { createContent } from '../../core/protocol/content.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
+import { messageSize } from '../../core/protocol/packet.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
 import { toEventKinds, toTraceEvent } from '../messages/event-messages.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
@@ -44,10 +46,11 @@ export class WatchQueue {
 
 /** Estimates the memory that an event's payload retains, in bytes. */
 function estimateEventBytes(event: NodeEvent): number {
-  if ('rumor' in event) return event.rumor.text.length + (event.rumor.raw?.length ?? 0);
+  if ('rumor' in event) return messageSize(event.rumor);
+  if (event.kind === 'client') return event.content.size;
   if (event.kind === 'status') return event.status.want.length * WANT_BYTES;
-  if (event.kind === 'simple') return event.message.contents.length;
-  if (event.kind === 'private') return event.message.text.length;
+  if (event.kind === 'simple') return createContent(event.message.contents).size;
+  if (event.kind === 'private') return createContent(event.message.text).size;
   return event.kind === 'found' ? event.match.chunks.length * CHUNK_NUMBER_BYTES : 0;
 }
 

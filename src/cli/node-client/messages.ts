@@ -138,7 +138,7 @@ function messageCells(message: NodeMessage, { kind }: MessageFilter, hasTopics: 
 
 /** Returns the text of a message, a summary of its binary payload, or a description of a gap. */
 function formatText({ text, data, gap }: NodeMessage): string {
-  if (gap === undefined) return formatPayload({ text, data });
+  if (gap === undefined) return formatPayload(data ?? text);
   const ids = gap.firstId === gap.lastId ? `ID ${gap.firstId}` : `IDs ${gap.firstId} to ${gap.lastId}`;
   const reason = gap.reason === GapReason.GAP_REASON_DECLINED ? 'excluded by joinHistory' : 'no longer available';
   return `[gap: skipped ${ids}, ${reason}]`;

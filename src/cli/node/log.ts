@@ -9,6 +9,7 @@ import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
 import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { toVisible } from '../../core/rumors/log-reader.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
 import { compactLog } from '../../node/storage/log/compact-log.js';
@@ -21,7 +22,7 @@ import {
   readOrSalvage,
   salvageLog,
 } from '../../node/storage/log/read-log.js';
-import type { StoredMessage } from '../../node/storage/log/records.js';
+import type { StoredEntry } from '../../node/storage/log/records.js';
 import { listSegments, segmentName } from '../../node/storage/log/segment.js';
 import { openAndLockFile } from '../../node/storage/open-locked.js';
 import { commanderCommand } from '../commander-command.js';
@@ -292,9 +293,12 @@ async function exportLog(
   if (metadata) for (const [key, value] of step.value.state.metadata) io.out(`${JSON.stringify({ key, value })}\n`);
 }
 
-function formatStored(stored: StoredMessage, position: number): string {
-  const message = toMessage({ ...stored, receivedFrom: undefined }, position, (at) => at, '');
-  return formatMessageJson({ ...message, receivedFrom: stored.receivedFrom ?? '' });
+/** Returns the line for an entry, or an empty string if users do not see the entry. */
+function formatStored(stored: StoredEntry, position: number): string {
+  const entry = stored.kind === 'route' ? undefined : toVisible(stored, position);
+  if (entry === undefined) return '';
+  const message = toMessage({ ...entry, receivedFrom: undefined }, (at) => at, '');
+  return formatMessageJson({ ...message, receivedFrom: entry.receivedFrom ?? '' });
 }
 
 /** Opens the log in a data directory read-only, because a node may be writing to it. Throws if there is no log. */

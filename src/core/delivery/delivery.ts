@@ -185,7 +185,7 @@ export class Delivery {
     const origin = this.parts.rumors.find(name);
     const transfer = origin && session?.transfers.get(origin);
     if (session === undefined || transfer === undefined) return [];
-    const firstMessage = transfer.inFlight.findIndex(({ rumor }) => rumor.text !== '');
+    const firstMessage = transfer.inFlight.findIndex(({ rumor }) => rumor.kind === 'rumor');
     const acknowledged = session.takeInFlight(transfer, firstMessage < 0 ? undefined : firstMessage);
     this.sender.closeIfIdle(session);
     return acknowledged;

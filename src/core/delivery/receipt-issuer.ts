@@ -5,7 +5,7 @@
 // the node's sync mode makes its own messages.
 
 import { fingerprint } from '../hashing/fingerprint.js';
-import { contentKey } from '../protocol/content.js';
+import { type Content, contentKey } from '../protocol/content.js';
 import type { MessageRange } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { NodeComponents } from './components.js';
@@ -41,17 +41,17 @@ export class ReceiptIssuer {
    */
   private has({ origin: name, firstId, lastId, digest }: MessageRange): boolean {
     const origin = this.parts.rumors.find(name);
-    const [first, last] = [origin?.get(firstId), origin?.get(lastId)];
+    const [first, last] = [origin?.get(firstId)?.content, origin?.get(lastId)?.content];
     if (first === undefined || last === undefined) return false;
     const lost = origin?.lostRange;
     if (lost !== undefined && Math.max(lost.from, firstId + 1) < Math.min(lost.to, lastId)) return false;
-    return rangeDigest(contentKey(first), contentKey(last)) === digest;
+    return rangeDigest(first, last) === digest;
   }
 }
 
-/** Returns the `MessageRange.digest` of a range, given the `contentKey` of its first and last message. */
-export function rangeDigest(firstKey: string, lastKey: string): number {
-  return fingerprint(`${firstKey}\0${lastKey}`);
+/** Returns the `MessageRange.digest` of a range, given the content of its first and last message. */
+export function rangeDigest(first: Content, last: Content): number {
+  return fingerprint(`${contentKey(first)}\0${contentKey(last)}`);
 }
 
 /** Maximum number of receipts that wait for the disk, which bounds the memory use while the disk is unresponsive. */

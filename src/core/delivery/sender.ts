@@ -314,8 +314,7 @@ export class Sender implements Timer {
    */
   private costOf(rumor: Rumor, session: Session): number {
     if (!this.parts.peers.hasCapability(session.peer, Capability.bundles)) return 1;
-    const bytes = rumor.text.length + (rumor.cluster?.topic?.length ?? 0) + rumor.origin.length + 16;
-    return Math.min(1, bytes / this.parts.settings.maxBundleBytes);
+    return Math.min(1, this.parts.context.outbox.sizeOf(rumor) / this.parts.settings.maxBundleBytes);
   }
 
   // Acknowledgments, timeouts and retransmission.

@@ -13,7 +13,13 @@ import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
 import type { Dissemination } from './dissemination.js';
 import type { Strategy, StrategyFactory, StrategyParameters } from './strategy.js';
-import { type MetricRecorder, StrategyContextView, StrategyMessages, type StrategyRunner } from './strategy-context.js';
+import {
+  type MetricRecorder,
+  StrategyContextView,
+  StrategyMessages,
+  type StrategyRunner,
+  toPublicRumor,
+} from './strategy-context.js';
 
 interface CustomStrategyOptions {
   readonly create: StrategyFactory;
@@ -45,12 +51,12 @@ class CustomStrategy implements Dissemination {
   }
 
   onPublished(rumor: Rumor): void {
-    this.options.run(() => this.strategy.onRumor?.(rumor, undefined));
+    this.options.run(() => this.strategy.onRumor?.(toPublicRumor(rumor), undefined));
   }
 
   onNew(rumor: Rumor, from: Peer): void {
     this.delivery.acknowledge(rumor, from, true);
-    this.options.run(() => this.strategy.onRumor?.(rumor, from));
+    this.options.run(() => this.strategy.onRumor?.(toPublicRumor(rumor), from));
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
@@ -61,7 +67,7 @@ class CustomStrategy implements Dissemination {
   onKnown(rumor: Rumor, from: Peer): void {
     this.delivery.acknowledge(rumor, from, false);
     const isStored = this.node.rumor(rumor.origin, rumor.id) !== undefined;
-    if (isStored) this.options.run(() => this.strategy.onDuplicate?.(rumor, from));
+    if (isStored) this.options.run(() => this.strategy.onDuplicate?.(toPublicRumor(rumor), from));
   }
 
   onStatus(status: Status, from: Peer): void {

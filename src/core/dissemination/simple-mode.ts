@@ -2,6 +2,7 @@
 // acknowledgments or duplicate detection. Flooding terminates only on topologies such as trees and rings.
 
 import type { Peers } from '../peers/peers.js';
+import { type Content, createContent } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type SimpleMessage, simple } from '../protocol/packet.js';
@@ -17,16 +18,12 @@ export class SimpleMode {
     private readonly address: string,
   ) {}
 
-  /**
-   * Sends a message to all configured peers and to at most `LIMITS.simpleModeDiscoveredPeers` discovered peers. Returns
-   * the message's position in the log.
-   */
-  publish(text: string): number {
-    const message = simple(this.context.name, this.address, text);
+  /** Sends plain text to all configured peers and to at most `LIMITS.simpleModeDiscoveredPeers` discovered peers. */
+  publish({ payload }: Content): void {
+    const message = simple(this.context.name, this.address, payload as string);
     // Append to the log first. `DurabilityGate` then holds back the packets until the message is safely on disk.
-    const position = this.record(message, undefined);
+    this.record(message, undefined);
     this.forward(message, undefined);
-    return position;
   }
 
   receive(message: SimpleMessage, from: Peer): void {
@@ -46,16 +43,8 @@ export class SimpleMode {
       if (this.peers.at(at) !== except) this.context.outbox.send(message, this.peers.at(at));
   }
 
-  private record(message: SimpleMessage, from: Peer | undefined): number {
-    const { originalName, contents } = message;
-    return this.log.append({
-      kind: 'simple',
-      origin: originalName,
-      id: 0,
-      text: contents,
-      destination: undefined,
-      receivedFrom: from,
-      at: this.context.now,
-    });
+  private record({ originalName: origin, contents }: SimpleMessage, receivedFrom: Peer | undefined): void {
+    const message = { kind: 'simple', origin, content: createContent(contents), destination: undefined } as const;
+    this.log.append({ kind: 'message', message, receivedFrom, at: this.context.now });
   }
 }

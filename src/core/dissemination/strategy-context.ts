@@ -5,12 +5,13 @@ import { lowerBound } from '../collections.js';
 import type { NodeComponents } from '../delivery/components.js';
 import { challengeStatusFor } from '../delivery/statuses.js';
 import { formatAddress } from '../protocol/address.js';
+import { toPublicContent } from '../protocol/content.js';
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { announcesStrategy, type Rumor, strategyMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
-import type { PerPeer, StrategyContext, StrategyParameters } from './strategy.js';
+import type { PerPeer, Rumor as PublicRumor, StrategyContext, StrategyParameters } from './strategy.js';
 
 /** Runs a callback of a custom strategy. The runner may catch exceptions that the callback throws. */
 export type StrategyRunner = (act: () => void) => void;
@@ -81,13 +82,13 @@ export class StrategyContextView implements StrategyContext {
     if (this.parts.peers.remove(checkPeer(peer))) this.parts.connections?.close?.(peer);
   }
 
-  rumor(origin: string, id: number): Rumor | undefined {
+  rumor(origin: string, id: number): PublicRumor | undefined {
     const known = this.parts.rumors.find(origin);
     const stored = known?.getRecent(id) ?? this.parts.rumors.findEarly(origin, id);
-    return stored !== undefined && known?.isLost(stored) === true ? undefined : stored;
+    return stored === undefined || known?.isLost(stored) === true ? undefined : toPublicRumor(stored);
   }
 
-  send(rumor: Rumor, to: Peer): boolean {
+  send(rumor: PublicRumor, to: Peer): boolean {
     return this.options.sendRumor(checkRumor(rumor), checkPeer(to));
   }
 
@@ -326,8 +327,15 @@ function checkAddress(address: string): string {
   throw new TypeError(`node.connect requires an address string such as node.address, got ${describeValue(address)}`);
 }
 
-function checkRumor(rumor: Rumor | undefined): Rumor {
-  if (rumor?.kind === 'rumor') return rumor;
+/** The property of a `PublicRumor` that refers to the packet. A strategy can therefore send only genuine rumors. */
+const PACKET = Symbol('packet');
+
+export function toPublicRumor(rumor: Rumor): PublicRumor & { readonly [PACKET]: Rumor } {
+  return { origin: rumor.origin, id: rumor.id, [PACKET]: rumor, ...toPublicContent(rumor.content) };
+}
+
+function checkRumor(rumor: (PublicRumor & { readonly [PACKET]?: Rumor }) | undefined): Rumor {
+  if (rumor?.[PACKET] !== undefined) return rumor[PACKET];
   throw new TypeError(
     `the first argument of node.send must be a rumor provided by the node, got ${describeValue(rumor)}`,
   );

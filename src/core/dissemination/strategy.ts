@@ -1,9 +1,17 @@
 // The public API for custom dissemination strategies. A user writes a `StrategyFactory`, which receives a
 // `StrategyContext` and returns the callbacks of a `Strategy`.
 
+import type { PublicContent } from '../protocol/content.js';
 import type { Peer, PeerList } from '../protocol/context.js';
-import type { Rumor, Status } from '../protocol/packet.js';
+import type { Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
+
+/** A rumor as a custom strategy sees it. A route rumor has empty `text` and no `data`. Do not modify `data`. */
+export interface Rumor extends PublicContent {
+  readonly origin: string;
+  /** Sequence number within the origin, starting at 1. */
+  readonly id: number;
+}
 
 /**
  * The callbacks of a custom dissemination strategy. All callbacks are optional. The node itself stores and acknowledges

@@ -10,7 +10,8 @@ import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { PeersterError } from '../protocol/errors.js';
 import { isStatusPacket, type Packet, type Status, statusOf, withoutIntroduction } from '../protocol/packet.js';
-import type { DurableLog, LogEntry, RestoredOrigin } from '../rumors/log.js';
+import type { DurableLog, RestoredOrigin } from '../rumors/log.js';
+import { type DurableEntry, summarize } from '../rumors/log-entry.js';
 
 interface DelayedPacket {
   readonly packet: Packet;
@@ -47,10 +48,11 @@ export class DurabilityGate implements DurableLog {
     return this.log.isBacklogFull;
   }
 
-  append(entry: LogEntry, raw: Uint8Array | undefined): void {
-    this.log.append(entry, raw);
+  append(entry: DurableEntry): void {
+    this.log.append(entry);
     if (entry.receivedFrom !== undefined) return;
-    if (entry.kind === 'rumor') this.firstUnsyncedId = Math.min(this.firstUnsyncedId, entry.id);
+    const { id } = summarize(entry);
+    if (id > 0) this.firstUnsyncedId = Math.min(this.firstUnsyncedId, id);
     this.delayUntilDurable();
   }
 
@@ -110,6 +112,7 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     return packet.kind === 'fingerprints' || statusOf(packet).want.some(({ identifier }) => identifier === own);
   switch (packet.kind) {
     case 'rumor':
+    case 'routeRumor':
       return packet.origin === own;
     case 'private':
       return packet.origin === nodeNameOf(own);

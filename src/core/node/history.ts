@@ -33,6 +33,7 @@ import {
   want,
 } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
+import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
@@ -140,8 +141,9 @@ export class History implements Timer {
     const { log } = rumors;
     const earlierIds = new Map<string, number>();
     for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - MAX_REWOUND_ENTRIES); position--) {
-      const { kind, origin, id, at } = log.at(position);
-      if (at <= context.now - age) break;
+      const entry = log.at(position);
+      if (entry.at <= context.now - age) break;
+      const { kind, origin, id } = summarize(entry);
       if (kind === 'rumor') earlierIds.set(origin, id);
     }
     const page = vector.part(after, undefined, settings.maxStatusPartBytes);

@@ -107,7 +107,7 @@ export class RumorReceiver {
    */
   private receptionOf(rumor: Rumor, from: Peer): ReceiveResult | 'announced' {
     const isAnnounced =
-      rumor.text === '' &&
+      rumor.kind === 'routeRumor' &&
       rumor.raw === undefined &&
       this.parts.cluster === undefined &&
       (this.parts.peers.dialect(from) === 'reference' || this.isAmbiguous(rumor, from));

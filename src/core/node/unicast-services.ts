@@ -10,7 +10,6 @@ import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
 import { validateMessageText } from '../protocol/validation.js';
-import type { PositionedEntry } from '../rumors/log.js';
 import { SearchFlooder, SearchRequestHandler } from '../search/search-requests.js';
 import { MatchIndex, SearchManager } from '../search/searches.js';
 import { PrivateMessenger } from '../unicast/private-messages.js';
@@ -58,15 +57,14 @@ export class UnicastServices {
   /**
    * Sends a private message to one node. Call `findRoute` first if the node may have no route to the destination.
    *
-   * @returns The new log entry and its position.
+   * @returns The position of the message in the log.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or NO_ROUTE, or DISK_FAILED if the disk is full.
    */
-  sendPrivate(text: string, destination: string): PositionedEntry {
+  sendPrivate(text: string, destination: string): number {
     validateMessageText(text);
     this.parts.rumors.log.checkDiskSpace();
     const [resolved = destination] = this.routes.resolveDestinations([destination]);
-    const position = this.privateMessages.send(text, resolved);
-    return { entry: this.parts.rumors.log.at(position), position };
+    return this.privateMessages.send(text, resolved);
   }
 
   /** The searches that this node has started. Throws INVALID_STATE in simple mode. */

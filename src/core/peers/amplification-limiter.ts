@@ -14,6 +14,7 @@ import type { Context, Peer } from '../protocol/context.js';
 import { FRAGMENT_DATA_BYTES, IP_UDP_HEADER_BYTES, LIMITS, SAFE_PACKET_BYTES } from '../protocol/limits.js';
 import {
   Capability,
+  isRumor,
   isStatusPacket,
   MIN_CHALLENGE,
   type Packet,
@@ -192,8 +193,8 @@ export class AmplificationLimiter {
     const bytes = this.costOf(packet, to);
     if (bytes <= budget.bytes) budget.bytes -= bytes;
     else if (!this.isRequestedBlock(packet, budget)) return false;
-    budget.awaitsAck ||= packet.kind === 'rumor';
-    if (packet.kind === 'rumor' && budget.rumors.push(packet) > MAX_TRACKED_RUMORS) budget.rumors.shift();
+    budget.awaitsAck ||= isRumor(packet);
+    if (isRumor(packet) && budget.rumors.push(packet) > MAX_TRACKED_RUMORS) budget.rumors.shift();
     if (isStatusPacket(packet)) budget.unansweredStatuses++;
     if (packet.kind === 'challenge' || packet.kind === 'poll') budget.challengedAt = this.context.now;
     return true;
@@ -235,7 +236,7 @@ export class AmplificationLimiter {
     if (packet.kind === 'challengeResponse') return packet.response === challenge;
     if (packet.kind === 'pollReply') return false;
     if (packet.kind === 'routeRumorAck')
-      return rumors.some(({ origin, text }) => packet.origin === origin && text === '');
+      return rumors.some(({ origin, kind }) => packet.origin === origin && kind === 'routeRumor');
     const { want } = statusOf(packet);
     return rumors.some(({ origin, id }) =>
       want.some(({ identifier, nextId }) => identifier === origin && nextId === id + 1),

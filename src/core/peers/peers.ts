@@ -17,6 +17,7 @@ import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
   type Dialect,
+  isRumor,
   isStatusPacket,
   type Packet,
   type Status,
@@ -87,7 +88,7 @@ export class Peers extends PeerTable {
     if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
     else if (now - neighbor.heardAt > this.absenceThreshold) neighbor.set(NeighborFlag.returned, true);
     neighbor.heardAt = now;
-    neighbor.set(NeighborFlag.gossiping, packet.kind === 'rumor' || isStatusPacket(packet) || packet.kind === 'tree');
+    neighbor.set(NeighborFlag.gossiping, isRumor(packet) || isStatusPacket(packet) || packet.kind === 'tree');
     this.limiter?.onPacket(packet, bytes, peer);
   }
 
@@ -102,7 +103,7 @@ export class Peers extends PeerTable {
   /** Updates the evidence of a peer's reachability with a packet, before its receive time is recorded. */
   private updateEvidence(neighbor: Neighbor, packet: Packet): void {
     const { now } = this.context;
-    if (packet.kind === 'rumor') this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
+    if (isRumor(packet)) this.busyUntil = Math.ceil(now) + RUMOR_ECHO_MS;
     const isAwaited = neighbor.awaitedSince !== undefined;
     const silence = now - (neighbor.heardAt ?? now);
     // An outage says nothing about the peer's usual rate.

@@ -1,91 +1,149 @@
-// The content of a message: its payload and, in a cluster, its topic and whether the payload is binary (T11 to T13 in
+// The content of a message: a text or binary payload and, in a cluster, attributes such as the topic (T11 to T13 in
 // docs/reference/protocol.md).
 //
-// Inside a node, every payload is a string. A binary payload is a *byte string*, which has one character from U+0000 to
-// U+00FF per byte. Engines store such a string in one byte per character, and the code that stores, measures and
-// forwards rumors needs no second case. An empty string always marks a route rumor, so no payload may be empty.
-//
-// Invariant: a byte string never leaves the node as text. Code that encodes, returns or prints a payload must check
-// `isBinary`, usually by calling `toPublicContent`.
+// `CONTENT_ATTRIBUTES` defines every attribute once. The size, equality, key, validation and encoding of a content are
+// derived from that table, and so is the conversion from and to the API.
 
-/** The properties that only a message in a cluster can have. Unused properties are absent. */
-export interface ContentAttributes {
-  readonly topic?: string | undefined;
-  /** True if the payload is a byte string. */
-  readonly isBinary?: boolean | undefined;
+import { LIMITS, type LimitName } from './limits.js';
+import { utf8Length } from './utf8.js';
+
+/** An optional string that accompanies a payload. */
+interface AttributeDefinition {
+  /** Number of the attribute's field in the ClusterFields message of gossip.proto. Must be below 16. */
+  readonly field: number;
+  /** The limit on the attribute's length, in characters. */
+  readonly limit: LimitName;
+  /** Matches the valid values, which must be ASCII. */
+  readonly pattern: RegExp;
+  /** The characters that `pattern` allows, for error messages. */
+  readonly characters: string;
 }
 
-/** The content of a message inside a node. Rumors, log entries and `client` events have this shape. */
+/** The attributes of a message, by their names in the API. */
+export const CONTENT_ATTRIBUTES = {
+  // Characters such as `*`, `>` and `,` are reserved for patterns and lists.
+  topic: {
+    field: 5,
+    limit: 'topicLength',
+    pattern: /^[\w./:-]+$/,
+    characters: 'ASCII letters, digits, ".", "_", "-", "/" and ":"',
+  },
+} as const satisfies Record<string, AttributeDefinition>;
+
+export type AttributeName = keyof typeof CONTENT_ATTRIBUTES;
+export const ATTRIBUTE_NAMES = Object.keys(CONTENT_ATTRIBUTES) as readonly AttributeName[];
+
+/** The value of each attribute. An empty string means that the message does not have the attribute. */
+export type ContentAttributes = Readonly<Record<AttributeName, string>>;
+
+/** An object that may have attributes among its properties, such as an API request. */
+type AttributeSource = { readonly [Name in AttributeName]?: string | undefined };
+
+/** Shared by all messages without attributes. */
+export const NO_ATTRIBUTES = copyAttributes({});
+
+/** Returns the attributes among the properties of an object. */
+export function pickAttributes(source: AttributeSource): ContentAttributes {
+  return ATTRIBUTE_NAMES.some((name) => source[name]) ? copyAttributes(source) : NO_ATTRIBUTES;
+}
+
+function copyAttributes(source: AttributeSource): ContentAttributes {
+  return Object.fromEntries(ATTRIBUTE_NAMES.map((name) => [name, source[name] ?? ''])) as ContentAttributes;
+}
+
+/** Returns whether a value is valid for an attribute. An empty string is valid. */
+export function isValidAttribute(name: AttributeName, value: string): boolean {
+  const { limit, pattern } = CONTENT_ATTRIBUTES[name];
+  return value === '' || (value.length <= LIMITS[limit] && pattern.test(value));
+}
+
+/** What a message says, as opposed to who published it and when. Create instances with `createContent`. */
 export interface Content {
-  readonly text: string;
-  readonly cluster?: ContentAttributes | undefined;
+  /** Text or bytes. The bytes must not be modified. */
+  readonly payload: string | Uint8Array;
+  readonly attributes: ContentAttributes;
+  /** The result of `contentSize`. */
+  readonly size: number;
 }
 
-/** The content of a message as clients see it. */
-export interface PublicContent {
-  /** The payload of a text message. Empty for a binary message. */
-  readonly text: string;
-  /** The payload of a binary message. */
-  readonly data?: Uint8Array | undefined;
-  /** The topic, or an empty string if the message has none. */
-  readonly topic: string;
+/** Creates the content of a message. A binary payload is copied, so the caller may reuse its buffer. */
+export function createContent(payload: string | Uint8Array, attributes = NO_ATTRIBUTES): Content {
+  const size = contentSize(payload, attributes);
+  return { payload: typeof payload === 'string' ? payload : new Uint8Array(payload), attributes, size };
 }
 
-/** Creates the content of a message from a client's payload. An empty topic means that the message has none. */
-export function createContent(payload: string | Uint8Array, topic = ''): Content {
-  if (typeof payload === 'string') return topic === '' ? { text: payload } : { text: payload, cluster: { topic } };
-  return { text: toByteString(payload), cluster: topic === '' ? { isBinary: true } : { topic, isBinary: true } };
+/** Returns the size of a payload and its attributes, in bytes. Text counts as UTF-8. */
+export function contentSize(payload: string | Uint8Array, attributes: ContentAttributes): number {
+  let size = typeof payload === 'string' ? utf8Length(payload) : payload.length;
+  for (const name of ATTRIBUTE_NAMES) size += attributes[name].length;
+  return size;
 }
 
-export function toPublicContent({ text, cluster }: Content): PublicContent {
-  const topic = cluster?.topic ?? '';
-  return cluster?.isBinary === true ? { text: '', data: fromByteString(text), topic } : { text, topic };
+/** Returns the size of the payload alone, in bytes. */
+export function payloadSize({ size, attributes }: Content): number {
+  return size - contentSize('', attributes);
 }
 
-/** Returns whether a message has a topic or a binary payload, and therefore requires a cluster. */
-export function hasAttributes({ cluster }: Content): boolean {
-  return cluster?.topic !== undefined || cluster?.isBinary === true;
+/** Returns whether a content is text without attributes, which is all that nodes outside a cluster can carry. */
+export function isPlainText(content: Content): content is Content & { readonly payload: string } {
+  return typeof content.payload === 'string' && ATTRIBUTE_NAMES.every((name) => content.attributes[name] === '');
 }
 
-/** Returns whether two messages have the same payload, payload type and topic. */
-export function hasSameContent(one: Content, other: Content): boolean {
-  return (
-    one.text === other.text &&
-    one.cluster?.topic === other.cluster?.topic &&
-    one.cluster?.isBinary === other.cluster?.isBinary
-  );
+/** Returns whether two contents have the same payload, payload type and attributes. */
+export function isSameContent(one: Content, other: Content): boolean {
+  if (one.size !== other.size || ATTRIBUTE_NAMES.some((name) => one.attributes[name] !== other.attributes[name]))
+    return false;
+  const [a, b] = [one.payload, other.payload];
+  return a === b || (typeof a !== 'string' && typeof b !== 'string' && a.every((byte, at) => byte === b[at]));
 }
 
 /** Returns a string for hashing that differs if the content differs. For plain text, the result is the text itself. */
 export function contentKey(content: Content): string {
-  const { text, cluster } = content;
-  // The separator is an unpaired surrogate, which neither a topic nor a payload can contain.
-  return hasAttributes(content) ? [cluster?.topic ?? '', cluster?.isBinary ? 'b' : 't', text].join('\uD801') : text;
-}
-
-/** Number of bytes of a binary payload that `formatPayload` shows. */
-const PREVIEW_BYTES = 16;
-
-/** Returns the text of a message, or a printable summary of a binary payload such as `[binary, 2 bytes: 00ff]`. */
-export function formatPayload({ text, data }: Omit<PublicContent, 'topic'>): string {
-  if (data === undefined) return text;
-  const hex = Array.from(data.subarray(0, PREVIEW_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('');
-  const size = data.length === 1 ? '1 byte' : `${data.length} bytes`;
-  return `[binary, ${size}: ${hex}${data.length > PREVIEW_BYTES ? '...' : ''}]`;
+  if (isPlainText(content)) return content.payload;
+  const { payload, attributes } = content;
+  const typed = typeof payload === 'string' ? ['t', payload] : ['b', toCodeUnits(payload)];
+  // The separator is an unpaired surrogate, which neither an attribute nor a payload can contain.
+  return [...ATTRIBUTE_NAMES.map((name) => attributes[name]), ...typed].join('\uD801');
 }
 
 /** Number of bytes that are converted in one call, which stays well below the engines' limits on arguments. */
 const CONVERSION_BYTES = 8_192;
 
-export function toByteString(bytes: Uint8Array): string {
+function toCodeUnits(bytes: Uint8Array): string {
   let text = '';
   for (let at = 0; at < bytes.length; at += CONVERSION_BYTES)
     text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + CONVERSION_BYTES)) as string;
   return text;
 }
 
-export function fromByteString(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
-  return bytes;
+/** The content of a message as the API presents it. */
+export interface PublicContent extends ContentAttributes {
+  /** The payload of a text message. Empty for a binary message. */
+  readonly text: string;
+  /** The payload of a binary message, or undefined for a text message. */
+  readonly data: Uint8Array | undefined;
+}
+
+const EMPTY_CONTENT = createContent('');
+
+/** Converts a content for the API. Route rumors and gaps have no content, and appear as empty text. */
+export function toPublicContent({ payload, attributes }: Content = EMPTY_CONTENT): PublicContent {
+  const isText = typeof payload === 'string';
+  return { text: isText ? payload : '', data: isText ? undefined : payload, ...attributes };
+}
+
+/** Returns the text of a rumor or a message. Route rumors, gaps and binary messages have empty text. */
+export function textOf({ content }: { readonly content: Content | undefined }): string {
+  return typeof content?.payload === 'string' ? content.payload : '';
+}
+
+/** Number of bytes of a binary payload that `formatPayload` shows. */
+const PREVIEW_BYTES = 16;
+
+/** Returns a text payload unchanged, and a printable summary of a binary payload such as `[binary, 2 bytes: 00ff]`. */
+export function formatPayload(payload: string | Uint8Array): string {
+  if (typeof payload === 'string') return payload;
+  const hex = Array.from(payload.subarray(0, PREVIEW_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const size = payload.length === 1 ? '1 byte' : `${payload.length} bytes`;
+  return `[binary, ${size}: ${hex}${payload.length > PREVIEW_BYTES ? '...' : ''}]`;
 }

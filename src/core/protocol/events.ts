@@ -81,7 +81,7 @@ export type GapReason = (typeof GAP_REASONS)[number];
 /** An event that a node emits for logging, metrics and WatchEvents. */
 export type NodeEvent =
   /** The node accepted a message from a client. `destination` is set for a private message. */
-  | ({ readonly kind: 'client'; readonly destination: string | undefined } & Content)
+  | { readonly kind: 'client'; readonly content: Content; readonly destination: string | undefined }
   | { readonly kind: 'simple'; readonly message: SimpleMessage; readonly from: Peer }
   /**
    * A rumor arrived. `isNew` is true if the node accepted the rumor. With a strategy that handles rumors in any order,

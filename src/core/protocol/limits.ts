@@ -295,8 +295,8 @@ export const LIMITS = {
    */
   logEntries: 1_048_576,
   /**
-   * Approximate maximum size of the payloads in the log, in bytes. The oldest entry is evicted first. The limit is
-   * lower if the process has less than 2 GiB of memory.
+   * Maximum total size of the messages in the log: the bytes of their payloads (as UTF-8 for text), attributes and
+   * request IDs. The oldest entry is evicted first. The limit is lower if the process has less than 2 GiB of memory.
    */
   logBytes: 268_435_456,
 } as const;

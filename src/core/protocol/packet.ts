@@ -3,7 +3,7 @@
 // Packets are immutable, because one object may be sent to many peers and, in an emulated network, shared by many
 // nodes. Create packets with the factory functions in this file.
 
-import type { ContentAttributes } from './content.js';
+import { type Content, createContent } from './content.js';
 import { LIMITS } from './limits.js';
 import type { LinkPacket } from './link-packet.js';
 import type { MemberUpdate } from './member.js';
@@ -33,14 +33,25 @@ export interface SimpleMessage {
   readonly contents: string;
 }
 
-/** A message that is delivered to every node. The origin and the ID identify the rumor. */
-export interface Rumor {
+/** A packet that is delivered to every node. The origin and the ID identify the rumor. */
+export type Rumor = MessageRumor | RouteRumor;
+
+/** A rumor that carries a message, whose payload is never empty. */
+export interface MessageRumor extends RumorFields {
   readonly kind: 'rumor';
+  readonly content: Content;
+}
+
+/** A rumor that only advertises a route to its origin. On the wire, it is a RumorMessage with empty text. */
+export interface RouteRumor extends RumorFields {
+  readonly kind: 'routeRumor';
+  readonly content: undefined;
+}
+
+interface RumorFields {
   readonly origin: string;
   /** Sequence number within the origin, starting at 1. */
   readonly id: number;
-  /** The payload, with one character per byte if `cluster.isBinary` is set. An empty string marks a route rumor. */
-  readonly text: string;
   /** The original encoding of the RumorMessage. Set only if re-encoding the fields would produce different bytes. */
   readonly raw: Uint8Array | undefined;
   /** Set if the rumor was published in a cluster. A route rumor loses these fields once a later rumor follows it. */
@@ -48,7 +59,7 @@ export interface Rumor {
 }
 
 /** The additional fields of a rumor that was published in a cluster. */
-export interface ClusterFields extends ContentAttributes {
+export interface ClusterFields {
   /** Publication time according to the origin's clock, in Unix milliseconds. */
   readonly publishedAt: number;
   /** ID of the client request that published the message, or an empty string if the request had none. */
@@ -148,8 +159,7 @@ export interface Status {
  */
 type StatusExtension = {
   readonly status: Status;
-} & /** Asks a peer to prove its address by echoing a number. A peer of unknown kind also gets the version vector. */
-(
+} /** Asks a peer to prove its address by echoing a number. A peer of unknown kind also gets the version vector. */ & (
   | { readonly kind: 'challenge'; readonly challenge: number }
   | { readonly kind: 'challengeResponse'; readonly response: number }
   /** Asks for an immediate reply with the peer's entries for the origins that `status` lists. */
@@ -394,8 +404,50 @@ export function simple(originalName: string, relayPeerAddr: string, contents: st
   return { kind: 'simple', originalName, relayPeerAddr, contents };
 }
 
-export function rumor(origin: string, id: number, text: string, raw?: Uint8Array, cluster?: ClusterFields): Rumor {
-  return { kind: 'rumor', origin, id, text, raw, cluster };
+/** Creates a rumor with a message. A string stands for plain text. */
+export function rumor(
+  origin: string,
+  id: number,
+  content: Content | string,
+  raw?: Uint8Array,
+  cluster?: ClusterFields,
+): MessageRumor {
+  return {
+    kind: 'rumor',
+    origin,
+    id,
+    content: typeof content === 'string' ? createContent(content) : content,
+    raw,
+    cluster,
+  };
+}
+
+export function routeRumor(origin: string, id: number, raw?: Uint8Array, cluster?: ClusterFields): RouteRumor {
+  return { kind: 'routeRumor', origin, id, content: undefined, raw, cluster };
+}
+
+/** Returns whether a packet is a rumor of either kind. */
+export function isRumor(packet: { readonly kind: string }): packet is Rumor {
+  return packet.kind === 'rumor' || packet.kind === 'routeRumor';
+}
+
+/** The parts of a message or a route rumor whose size its sender controls. */
+interface SizedParts {
+  readonly content: Pick<Content, 'size'> | undefined;
+  readonly raw?: Uint8Array | undefined;
+  readonly cluster?: ClusterFields | undefined;
+}
+
+/** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
+const RAW_OVERHEAD_BYTES = 256;
+
+/**
+ * Returns the number of bytes that a message counts as in every limit: its content, its request ID and its original
+ * encoding, if any. The result is the same before and after a restart.
+ */
+export function messageSize({ content, raw, cluster }: SizedParts): number {
+  const rawBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD_BYTES;
+  return (content?.size ?? 0) + (cluster?.requestId.length ?? 0) + rawBytes;
 }
 
 /**

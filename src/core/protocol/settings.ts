@@ -285,7 +285,8 @@ export const SETTING_DEFINITIONS = {
   maxLogBytes: {
     unit: 'bytes',
     description:
-      'Approximate maximum size of the payloads that a node keeps in memory. ' +
+      'Maximum total size of the messages that a node keeps in memory. ' +
+      'The size of a message is the number of bytes in its payload (as UTF-8 for text), attributes and request ID. ' +
       'The oldest entry is evicted first. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
     default: LIMITS.logBytes,

@@ -1,6 +1,13 @@
 // Stateless validation of received packets and of the messages that clients send.
 
-import { type Content, hasAttributes } from './content.js';
+import {
+  ATTRIBUTE_NAMES,
+  type AttributeName,
+  CONTENT_ATTRIBUTES,
+  type Content,
+  isPlainText,
+  isValidAttribute,
+} from './content.js';
 import { epochOf, hasInvalidEpoch, isEpoch } from './epoch.js';
 import { invalidRequest, limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
@@ -19,6 +26,7 @@ import { escapeInvisibleCharacters } from './names.js';
 import {
   type HistoryMessage,
   type HistoryRange,
+  isRumor,
   MAX_HISTORY_RANGES,
   MAX_RECEIPT_RANGES,
   type MessageRange,
@@ -34,8 +42,9 @@ import { utf8Length } from './utf8.js';
 export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
+    case 'routeRumor':
       if (packet.id < 1 || packet.id > LIMITS.maxRumorId) return 'bad-id';
-      if (!hasValidTopic(packet)) return 'malformed';
+      if (packet.content !== undefined && !hasValidAttributes(packet.content)) return 'malformed';
       return isValidName(packet.origin) ? undefined : 'bad-name';
     case 'private':
     case 'dataRequest':
@@ -86,7 +95,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
 
 /** Returns whether the epochs are valid in a packet that could add an origin or a rumor to a node. */
 export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
-  if (packet.kind === 'rumor') return hasValidEpoch(packet, isInCluster);
+  if (isRumor(packet)) return hasValidEpoch(packet, isInCluster);
   if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasInvalidEpoch(origin, isInCluster));
   if (packet.kind === 'introduction') return hasValidEpochs(packet.content, isInCluster);
   if (packet.kind !== 'history') return true;
@@ -94,16 +103,16 @@ export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
 }
 
 /** Returns whether a rumor's epoch and cluster fields, if it has any, are valid. */
-function hasValidEpoch({ origin, text, cluster }: Rumor, isInCluster: boolean): boolean {
+function hasValidEpoch({ origin, content, cluster }: Rumor, isInCluster: boolean): boolean {
   if (hasInvalidEpoch(origin, isInCluster)) return false;
   if (cluster === undefined) return true;
-  if (!isInCluster && hasAttributes({ text, cluster })) return false;
+  if (!isInCluster && content !== undefined && !isPlainText(content)) return false;
   const { requestId, previous } = cluster;
   if (requestId.length > LIMITS.requestIdLength) return false;
   if (previous === undefined) return true;
   const { epoch, lastId } = previous;
   const isEarlierEpoch = isEpoch(epoch) && epoch !== epochOf(origin);
-  return isEarlierEpoch && text !== '' && lastId >= 1 && lastId <= LIMITS.maxRumorId;
+  return isEarlierEpoch && content !== undefined && lastId >= 1 && lastId <= LIMITS.maxRumorId;
 }
 
 /**
@@ -135,27 +144,17 @@ function isValidRange({ origin, firstId, nextId }: HistoryRange): boolean {
   return isValidName(origin) && firstId >= 1 && firstId <= nextId && nextId <= LIMITS.maxRumorId + 1;
 }
 
-/** Matches the characters of a topic. Characters such as `*`, `>` and `,` are reserved for patterns and lists. */
-const TOPIC_PATTERN = /^[\w./:-]+$/;
-
-/** Returns whether a rumor has no topic, or is a message with a well-formed topic. */
-function hasValidTopic({ text, cluster }: Rumor): boolean {
-  const topic = cluster?.topic;
-  return topic === undefined || (text !== '' && topic.length <= LIMITS.topicLength && TOPIC_PATTERN.test(topic));
+function hasValidAttributes({ attributes }: Content): boolean {
+  return ATTRIBUTE_NAMES.every((name) => isValidAttribute(name, attributes[name]));
 }
 
-/** Throws INVALID_REQUEST if a topic is too long or contains an invalid character. */
-export function validateTopic(topic: string): void {
-  if (topic.length > LIMITS.topicLength)
-    throw limitError(
-      'INVALID_REQUEST',
-      'topicLength',
-      `topic is too long: ${topic.length} characters (limit: ${LIMITS.topicLength})`,
-    );
-  if (!TOPIC_PATTERN.test(topic))
-    throw invalidRequest(
-      `invalid topic "${escapeInvisibleCharacters(topic)}": must consist of ASCII letters, digits, ".", "_", "-", "/" and ":"`,
-    );
+/** Throws INVALID_REQUEST if an attribute, such as the topic, is too long or contains an invalid character. */
+export function validateAttribute(name: AttributeName, value: string): void {
+  if (isValidAttribute(name, value)) return;
+  const { limit, characters } = CONTENT_ATTRIBUTES[name];
+  throw value.length > LIMITS[limit]
+    ? limitError('INVALID_REQUEST', limit, `${name} is too long: ${value.length} characters (limit: ${LIMITS[limit]})`)
+    : invalidRequest(`invalid ${name} "${escapeInvisibleCharacters(value)}": must consist of ${characters}`);
 }
 
 /** Returns the error for a topic or a binary payload outside a cluster. */
@@ -166,29 +165,30 @@ export function clusterRequiredError(): PeersterError {
   );
 }
 
-/** Throws INVALID_REQUEST if a private message has a topic or a binary payload. */
-export function checkPrivateContent(content: Content): void {
-  if (hasAttributes(content))
-    throw invalidRequest(
-      'a private message cannot have a topic or a binary payload; send plain text, or publish the message to all nodes',
-    );
+/** Returns the text of a private message. Throws INVALID_REQUEST if it has a topic or a binary payload. */
+export function toPrivateText(content: Content): string {
+  if (isPlainText(content)) return content.payload;
+  throw invalidRequest(
+    'a private message cannot have a topic or a binary payload; send plain text, or publish the message to all nodes',
+  );
 }
 
 /** Throws INVALID_STATE outside a cluster, and INVALID_REQUEST for an invalid topic, if a message has attributes. */
 export function validateAttributes(content: Content, isInCluster: boolean): void {
-  if (!isInCluster && hasAttributes(content)) throw clusterRequiredError();
-  if (content.cluster?.topic !== undefined) validateTopic(content.cluster.topic);
+  if (!isInCluster && !isPlainText(content)) throw clusterRequiredError();
+  for (const name of ATTRIBUTE_NAMES) validateAttribute(name, content.attributes[name]);
 }
 
 /** Validates a text or binary payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG. */
-export function validatePayload({ text, cluster }: Content): void {
-  if (cluster?.isBinary !== true) return validateMessageText(text);
-  if (text === '') throw new PeersterError('INVALID_TEXT', 'binary payload must not be empty; send at least one byte');
-  if (text.length > LIMITS.messageBytes)
+export function validatePayload({ payload }: Content): void {
+  if (typeof payload === 'string') return validateMessageText(payload);
+  if (payload.length === 0)
+    throw new PeersterError('INVALID_TEXT', 'binary payload must not be empty; send at least one byte');
+  if (payload.length > LIMITS.messageBytes)
     throw limitError(
       'TEXT_TOO_LONG',
       'messageBytes',
-      `binary payload is too long: ${text.length} bytes (limit: ${LIMITS.messageBytes}); share it as a file instead`,
+      `binary payload is too long: ${payload.length} bytes (limit: ${LIMITS.messageBytes}); share it as a file instead`,
     );
 }
 

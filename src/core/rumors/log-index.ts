@@ -6,6 +6,7 @@
 
 import { lowerBound } from '../collections.js';
 import { fingerprint } from '../hashing/fingerprint.js';
+import type { EntrySummary } from './log-entry.js';
 
 /** Number of buckets for topics. With 100 busy topics, about 2% of the other topics share a bucket with one of them. */
 const TOPIC_BUCKETS = 4_096;
@@ -13,8 +14,8 @@ const PRIVATE_KEY = -1;
 const GAP_KEY = -2;
 
 /** Returns the key under which a log entry is indexed, or undefined if the entry is not indexed. */
-export function indexKey(kind: string, topic: string | undefined): number | undefined {
-  if (topic !== undefined) return bucketOf(topic);
+export function indexKey({ kind, topic }: EntrySummary): number | undefined {
+  if (topic !== '') return bucketOf(topic);
   return kind === 'private' ? PRIVATE_KEY : kind === 'gap' ? GAP_KEY : undefined;
 }
 

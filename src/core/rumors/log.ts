@@ -7,13 +7,14 @@
 // With a `DurableLog`, readers see an entry only after the entry has been persisted. Entries from before a restart stay
 // on disk and are read on demand through `RestoredEntries`.
 
-import { append, lowerBound } from '../collections.js';
+import { append } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
-import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type ClusterFields, type Rumor, rumor } from '../protocol/packet.js';
+import type { Rumor } from '../protocol/packet.js';
+import { type DurableEntry, type EntrySummary, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
 import { indexKey, LogIndex } from './log-index.js';
+import { MessageIndex } from './message-index.js';
 
 /** The bounded, append-only log of the messages that a node has accepted. */
 export class MessageLog {
@@ -26,20 +27,15 @@ export class MessageLog {
    * field is only declared, so that it takes no space in other logs.
    */
   declare evicted?: LogEntry[];
-  private entries: LogEntry[] = [];
-  /** Position of `entries[0]`. Evicted entries stay in the array as placeholders until they make up half of it. */
+  private entries: (LogEntry | undefined)[] = [];
+  /** Position of `entries[0]`. The slots of evicted entries stay in the array until they make up half of it. */
   private firstPosition = 0;
   /** The entries from before the restart, which precede `entries`. Undefined once all of them have been evicted. */
   private restored: RestoredEntries | undefined;
   /** Undefined until the log has a private message, a gap or a message with a topic. */
   private index: LogIndex | undefined;
-  /** Approximate size of the retained payloads and original encodings, in bytes. Each character counts as one byte. */
+  /** The sum of `EntrySummary.size` over the retained entries, in bytes. */
   bytes = 0;
-  /**
-   * Extra bytes that an entry uses because the rumor's original encoding is stored too, keyed by position. They count
-   * toward the log's size limit.
-   */
-  private extraBytes: Map<number, number> | undefined;
 
   constructor(
     private readonly capacity: number = LIMITS.logEntries,
@@ -69,25 +65,29 @@ export class MessageLog {
     if (this.durable?.full !== undefined) throw this.durable.full;
   }
 
-  /** Initializes the log with the entries from before a restart. Must be called before any other method. */
+  /** Initializes the log with the entries from before a restart. Call this method first, and `attach` next. */
   restore(restored: RestoredEntries): void {
     if (restored.start < restored.end) this.restored = restored;
     this.oldest = restored.start;
     this.firstPosition = restored.end;
     this.bytes = restored.bytes;
     this.index = restored.index;
+  }
+
+  /** Persists all later entries to `durable`, and evicts the restored entries that exceed the limits. */
+  attach(durable: DurableLog): void {
+    this.durable = durable;
     this.evictExcess();
   }
 
-  /** Appends an entry and returns its position. `raw` is the rumor's original encoding, if it must be preserved. */
-  append(entry: LogEntry, raw?: Uint8Array): number {
+  /** Appends an entry and returns its position. */
+  append(entry: LogEntry): number {
     const position = this.next;
-    const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD_BYTES;
-    this.durable?.append(entry, raw);
-    if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
+    const summary = summarize(entry);
+    this.durable?.append(entry);
     this.entries = append(this.entries, entry);
-    this.bytes += payloadBytes(entry) + extraBytes;
-    const key = indexKey(entry.kind, entry.cluster?.topic);
+    this.bytes += summary.size;
+    const key = indexKey(summary);
     if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
     this.evictExcess();
     return position;
@@ -142,88 +142,38 @@ export class MessageLog {
   private evictExcess(): void {
     const newest = this.next - 1;
     while (newest - this.oldest >= this.capacity || (this.bytes > this.byteCapacity && newest > this.oldest)) {
-      const position = this.oldest++;
-      const entry = this.restored === undefined ? this.takeEntry(position) : this.takeRestored(this.restored, position);
-      const key = indexKey(entry.kind, entry.cluster?.topic);
-      if (key !== undefined) this.index?.evict(key, position);
+      const entry = this.at(this.oldest);
+      const summary = summarize(entry);
+      const key = indexKey(summary);
+      if (key !== undefined) this.index?.evict(key, this.oldest);
+      this.bytes -= summary.size;
+      this.releaseOldest();
       this.evicted?.push(entry);
-      this.listener?.onEvicted(entry);
+      this.listener?.onEvicted(summary);
     }
   }
 
-  private takeEntry(position: number): LogEntry {
-    const evictedCount = this.oldest - this.firstPosition;
-    const entry = this.entries[evictedCount - 1] as LogEntry;
-    this.bytes -= payloadBytes(entry) + (this.extraBytes?.get(position) ?? 0);
-    this.extraBytes?.delete(position);
-    this.entries[evictedCount - 1] = EVICTED_ENTRY;
-    if (evictedCount * 2 < this.entries.length) return entry;
+  private releaseOldest(): void {
+    const evictedCount = ++this.oldest - this.firstPosition;
+    this.restored?.release(this.oldest);
+    if (evictedCount === 0) this.restored = undefined;
+    if (evictedCount <= 0) return;
+    this.entries[evictedCount - 1] = undefined;
+    if (evictedCount * 2 < this.entries.length) return;
     this.entries = this.entries.slice(evictedCount);
     this.firstPosition = this.oldest;
-    return entry;
-  }
-
-  private takeRestored(restored: RestoredEntries, position: number): LogEntry {
-    const entry = restored.at(position);
-    this.bytes -= entry.size;
-    restored.release(this.oldest);
-    if (this.oldest === restored.end) this.restored = undefined;
-    return entry;
   }
 }
 
-export type LogEntryKind = 'rumor' | 'simple' | 'private' | 'gap';
-
 /** The criteria of a reader that the log's index can use. A topic also selects gaps. */
-export interface LogSelection {
+interface LogSelection {
   readonly kind?: LogEntryKind | undefined;
   readonly topic?: string | undefined;
 }
 
-/** A range of one origin's rumors that a node has skipped and will never deliver. */
-export interface SkippedRange {
-  readonly firstId: number;
-  /** The last skipped ID (inclusive). */
-  readonly lastId: number;
-  readonly reason: GapReason;
-}
-
-/** Returns the IDs that a log entry reports as skipped, or undefined if the entry is a message. */
-export function gapOf({ kind, firstId = 1, id, text }: LogEntry): SkippedRange | undefined {
-  return kind === 'gap' ? { firstId, lastId: id, reason: text as GapReason } : undefined;
-}
-
 interface EvictionListener {
   /** Called after an entry has been evicted from the log. */
-  onEvicted(entry: LogEntry): void;
-}
-
-/** A message that the node has accepted into its log, or a gap in an origin's rumors (see `gapOf`). */
-export interface LogEntry {
-  readonly kind: LogEntryKind;
-  readonly origin: string;
-  /** The rumor ID, the last skipped ID of a gap, or 0 for private and simple messages. */
-  readonly id: number;
-  /** The first skipped ID of a gap. Absent from other entries. */
-  readonly firstId?: number | undefined;
-  /** The payload of a message (see `Rumor.text`), or the `GapReason` of a gap. */
-  readonly text: string;
-  /** Name of the recipient if the entry is a private message. */
-  readonly destination: string | undefined;
-  /** The peer that first delivered the message, or undefined if this node published the message. */
-  readonly receivedFrom: Peer | undefined;
-  /** Time at which the node accepted the message, in monotonic milliseconds. */
-  readonly at: number;
-  /** The rumor's cluster fields. The property is absent outside a cluster, which saves memory. */
-  readonly cluster?: ClusterFields | undefined;
-  /** True if the message repeats a request that is already in the log. Clients never see such an entry. */
-  readonly isRetry?: boolean | undefined;
-}
-
-/** A log entry together with its position in the log. */
-export interface PositionedEntry {
-  readonly entry: LogEntry;
-  readonly position: number;
+  onEvicted(entry: EntrySummary): void;
 }
 
 /**
@@ -245,15 +195,8 @@ export interface DurableLog {
   readonly full?: PeersterError | undefined;
   /** Whether so many writes are waiting for disk space that the node must drop all new messages. */
   readonly isBacklogFull?: boolean | undefined;
-  /**
-   * Writes an entry to storage at the next log position.
-   *
-   * This node's own route rumors (entries with empty text) are an exception. They get no log position, and are written
-   * only so that their IDs are not reused after a restart.
-   *
-   * @param raw The rumor's original encoding (`Rumor.raw`), if any.
-   */
-  append(entry: LogEntry, raw: Uint8Array | undefined): void;
+  /** Writes an entry to storage. Every entry except a route rumor takes the next log position. */
+  append(entry: DurableEntry): void;
   /**
    * Calls `callback` once all entries appended so far are persisted. The host runs callbacks in order, like any other
    * input to the node. No callback runs after a write has failed.
@@ -282,25 +225,6 @@ export interface RumorArchive {
   /** Permanently raises an origin's `firstId` to at least `id`, because messages below that ID may be missing. */
   startAt(origin: string, id: number): void;
 }
-
-/** Returns the approximate size of an entry's payload, topic and request ID, in bytes. */
-function payloadBytes({ text, cluster }: LogEntry): number {
-  return text.length + (cluster === undefined ? 0 : cluster.requestId.length + (cluster.topic?.length ?? 0));
-}
-
-/** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
-const RAW_OVERHEAD_BYTES = 256;
-
-/** Placeholder for an evicted entry, which allows the original entry to be garbage-collected. */
-const EVICTED_ENTRY: LogEntry = {
-  kind: 'rumor',
-  origin: '',
-  id: 0,
-  text: '',
-  destination: undefined,
-  receivedFrom: undefined,
-  at: 0,
-};
 
 /** A persistent log together with the state that was restored from it. */
 export interface OpenedLog {
@@ -359,7 +283,7 @@ export interface RestoredOrigin {
 
 /** Reads restored entries from storage. */
 interface EntrySource {
-  read(position: number): RestoredEntry;
+  read(position: number): LogEntry;
   /** Signals that entries below `position` will not be read again. */
   release(position: number): void;
 }
@@ -371,10 +295,10 @@ interface EntrySource {
 export class RestoredEntries {
   /** The position after the last restored entry. */
   end: number;
-  /** The sum of `RestoredEntry.size` over all entries. */
+  /** The sum of `EntrySummary.size` over all entries. */
   bytes = 0;
   /** The restored messages of each origin, in the order in which the origins first appeared. */
-  readonly messagesByOrigin = new Map<string, RestoredMessages>();
+  readonly messagesByOrigin = new Map<string, MessageIndex>();
   /** The ID after each origin's last gap. `messagesByOrigin` contains only the messages that follow that gap. */
   readonly gapEnds = new Map<string, number>();
   /** The index that the log continues to use. Undefined if no entry is indexed. */
@@ -387,14 +311,12 @@ export class RestoredEntries {
     this.end = start;
   }
 
-  /** Adds the next entry to the index. `size` is the entry's `RestoredEntry.size`. */
-  add(
-    { kind, origin, id, topic }: Pick<LogEntry, 'kind' | 'origin' | 'id'> & Pick<LogSelection, 'topic'>,
-    size: number,
-  ): void {
+  /** Adds the next entry to the index. */
+  add(entry: EntrySummary): void {
+    const { kind, origin, id } = entry;
     const position = this.end++;
-    this.bytes += size;
-    const key = indexKey(kind, topic);
+    this.bytes += entry.size;
+    const key = indexKey(entry);
     if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
     if (kind === 'gap') {
       this.gapEnds.set(origin, id + 1);
@@ -402,90 +324,15 @@ export class RestoredEntries {
     }
     if (kind !== 'rumor') return;
     let messages = this.messagesByOrigin.get(origin);
-    if (messages === undefined) this.messagesByOrigin.set(origin, (messages = new RestoredMessages(this.source)));
+    if (messages === undefined) this.messagesByOrigin.set(origin, (messages = new MessageIndex()));
     messages.add(id, position);
   }
 
-  at(position: number): RestoredEntry {
+  at(position: number): LogEntry {
     return this.source.read(position);
   }
 
   release(position: number): void {
     this.source.release(position);
-  }
-}
-
-/** A log entry that was read from storage. */
-export interface RestoredEntry extends LogEntry {
-  /** The rumor's original encoding (`Rumor.raw`), if any. */
-  readonly raw: Uint8Array | undefined;
-  /** Combined size of the payload, the topic and `raw`, in bytes. */
-  readonly size: number;
-}
-
-/** An index of one origin's messages from before a restart. Messages are read from storage on demand. */
-export class RestoredMessages {
-  /** Rumor IDs in ascending order. `positions[i]` is the log position of the rumor with ID `ids[i]`. */
-  private readonly ids: number[] = [];
-  private readonly positions: number[] = [];
-
-  constructor(private readonly source: { read(position: number): RestoredEntry }) {}
-
-  /** The highest rumor ID in the index. The index always contains at least one ID. */
-  get lastId(): number {
-    return this.ids[this.ids.length - 1] as number;
-  }
-
-  /** Adds a message to the index. IDs may arrive out of order if a message replaced a route rumor. */
-  add(id: number, position: number): void {
-    const { ids, positions } = this;
-    if (ids.length === 0 || id > this.lastId) {
-      ids.push(id);
-      positions.push(position);
-      return;
-    }
-    const at = this.indexFrom(id);
-    ids.splice(at, 0, id);
-    positions.splice(at, 0, position);
-  }
-
-  has(id: number): boolean {
-    return this.ids[this.indexFrom(id)] === id;
-  }
-
-  find(id: number): Rumor | undefined {
-    const at = this.indexFrom(id);
-    return this.ids[at] === id ? this.readAt(at) : undefined;
-  }
-
-  /** Returns the first message whose ID is at least `id`, if any. */
-  findFrom(id: number): Rumor | undefined {
-    const at = this.indexFrom(id);
-    return at < this.ids.length ? this.readAt(at) : undefined;
-  }
-
-  /** Returns all messages whose IDs are at least `id`. */
-  listFrom(id: number): Rumor[] {
-    const messages: Rumor[] = [];
-    for (let at = this.indexFrom(id); at < this.ids.length; at++) messages.push(this.readAt(at));
-    return messages;
-  }
-
-  /** The log entries of the messages with the lowest and the highest ID. */
-  get firstAndLast(): readonly [first: RestoredEntry, last: RestoredEntry] {
-    const { positions, source } = this;
-    return [source.read(positions[0] as number), source.read(positions[positions.length - 1] as number)];
-  }
-
-  private readAt(index: number): Rumor {
-    const { origin, id, text, raw, cluster } = this.source.read(this.positions[index] as number);
-    return rumor(origin, id, text, raw, cluster);
-  }
-
-  /** Returns the index of the first ID that is at least `id`. The binary search is skipped if the IDs have no gaps. */
-  private indexFrom(id: number): number {
-    const { ids } = this;
-    const guess = id - (ids[0] as number);
-    return ids[guess] === id ? guess : lowerBound(0, ids.length, (index) => (ids[index] as number) < id);
   }
 }

@@ -1,9 +1,8 @@
-// The rumors that a node stores for one origin. In this file, a "message" is a rumor with a payload, as opposed to a
-// route rumor.
+// The rumors that a node has accepted from one origin. The messages themselves are in the log.
 //
 // Route rumors are stored implicitly, because they would otherwise fill the memory of an idle network. Any ID from
 // `firstRetainedId` up to `nextId` that has no stored message is a route rumor. As an exception, a route rumor with an
-// original encoding or with cluster fields stays in `rumors` while it is the origin's last
+// original encoding or with cluster fields is kept while it is the origin's last
 // rumor.
 //
 // After log corruption or a restore from an old backup, an ID without a message may belong to a lost message. Such IDs
@@ -11,21 +10,27 @@
 //
 // Invariants:
 // 1. `nextId` never decreases.
-// 2. `restored` followed by `rumors` is sorted by ID, and all of these IDs are below `nextId`.
+// 2. Every indexed message is in the log, and its ID is from `firstRecentId` up to `nextId`.
 
-import { append, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
-import type { IdRange, RestoredMessages, RumorArchive } from './log.js';
+import {
+  type Dialect,
+  type MessageRumor,
+  type RouteRumor,
+  type Rumor,
+  routeRumor,
+  type Want,
+  want,
+} from '../protocol/packet.js';
+import type { IdRange, MessageLog, RumorArchive } from './log.js';
+import { MessageIndex } from './message-index.js';
 
 /** The gap-free sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
   /** The lowest ID that is in memory. Earlier messages have been evicted, but may still be in `archive`. */
   firstRecentId = 1;
-  /** The on-disk log, or undefined if the node has none. */
-  archive: RumorArchive | undefined;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
   freshness = 0;
@@ -49,11 +54,9 @@ export class Origin {
   isStale = false;
   /** Set if a tombstone showed that the origin had rumors. The field is only declared, so that it takes no space. */
   declare wasRemoved?: true;
-  private rumors: Rumor[] = [];
-  /** The messages from before the last restart, which stay on disk. */
-  private restored: RestoredMessages | undefined;
-  /** Number of evicted rumors at the front of `rumors`. They are removed once they exceed half of the array. */
-  private evictedCount = 0;
+  private messages = new MessageIndex();
+  /** The newest rumor, if it is a route rumor with fields that `routeRumor` could not recreate. */
+  private lastRoute: RouteRumor | undefined;
   private cachedWant: Want | undefined;
 
   constructor(
@@ -65,6 +68,7 @@ export class Origin {
      * origin has been removed.
      */
     readonly slot: number,
+    private readonly log: MessageLog,
   ) {}
 
   /** Whether the origin appears in the full version vector. */
@@ -97,17 +101,12 @@ export class Origin {
    * ID, because they reuse the IDs of route rumors.
    */
   get nextMessageId(): number {
-    return (this.lastMessageInMemory?.id ?? this.restored?.lastId ?? 0) + 1;
+    return this.messages.lastId + 1;
   }
 
-  /** The newest rumor with a payload, or undefined if there is none. */
-  get lastMessage(): Rumor | undefined {
-    return this.lastMessageInMemory ?? this.restored?.find(this.restored.lastId);
-  }
-
-  private get lastMessageInMemory(): Rumor | undefined {
-    const last = this.rumors.at(-1);
-    return last?.text === '' ? this.rumors.at(-2) : last;
+  /** The newest message, or undefined if the log in memory has none. */
+  get lastMessage(): MessageRumor | undefined {
+    return this.findMessage(this.messages.lastId);
   }
 
   /**
@@ -117,22 +116,26 @@ export class Origin {
   get(id: number): Rumor | undefined {
     if (id >= this.firstRecentId) return this.getRecent(id);
     const next = this.findArchivedFrom(id);
-    return next === undefined || next.id === id ? next : rumor(this.name, id, '');
+    return next === undefined || next.id === id ? next : routeRumor(this.name, id);
   }
 
   /** Like `get`, but returns undefined for a rumor that has been evicted from memory. */
   getRecent(id: number): Rumor | undefined {
     if (id >= this.nextId || id < this.firstRecentId) return undefined;
-    return this.findStored(id) ?? rumor(this.name, id, '');
+    return this.findMessage(id) ?? (this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id));
   }
 
-  /** Appends a rumor, whose ID must equal `nextId`. */
-  append(next: Rumor): void {
-    this.removeRouteRumor();
+  /** Advances past a rumor, whose ID must equal `nextId`. A message must also be passed to `index`. */
+  advance(next: Rumor): void {
     const isWorthKeeping =
       next.raw === undefined ? next.cluster !== undefined : next.raw.length <= LIMITS.routeRumorBytes;
-    if (next.text !== '' || isWorthKeeping) this.insertRumor(this.rumors.length, next);
+    this.lastRoute = next.kind === 'routeRumor' && isWorthKeeping ? next : undefined;
     this.nextId = next.id + 1;
+  }
+
+  /** Records where the log stores a message. The message may take the place of a route rumor with the same ID. */
+  index(id: number, position: number): void {
+    this.messages.add(id, position);
   }
 
   /**
@@ -162,27 +165,16 @@ export class Origin {
 
   /** Returns whether a received rumor has the ID of a message that this node may have lost. */
   isLost({ id }: Rumor): boolean {
-    return (
-      this.lostRange !== undefined && id >= this.lostRange.from && id < this.lostRange.to && this.get(id)?.text === ''
-    );
+    return this.lostRange !== undefined && id >= this.lostRange.from && id < this.lostRange.to && !this.hasPayload(id);
   }
 
-  /** Restores a rumor for which `isLost` returned true. Returns whether the rumor has a payload. */
-  recover(found: Rumor): boolean {
-    if (found.text !== '') this.replace(found);
+  /** Shrinks `lostRange` after a peer has sent a rumor for which `isLost` returned true. */
+  onRecovered(found: Rumor): void {
     const { from, to } = this.lostRange as IdRange;
     if (found.id === from) this.markLost(from + 1, to);
     // Keep treating these IDs as lost. This node sent empty rumors in place of its lost messages, and the peer may only
     // have returned those.
     if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRecentId, to);
-    return found.text !== '';
-  }
-
-  /** Replaces a route rumor with a message that has the same ID. Reference nodes reuse the IDs of route rumors. */
-  replace(message: Rumor): void {
-    if (this.restored !== undefined && message.id < this.restored.lastId) this.readRestored(this.restored);
-    if (this.rumors.at(-1)?.id === message.id) this.removeRouteRumor();
-    this.insertRumor(this.lowerBound(message.id), message);
   }
 
   /**
@@ -193,14 +185,13 @@ export class Origin {
     this.nextId = nextId;
     this.firstRecentId = nextId;
     this.archive?.startAt(this.name, nextId);
-    this.rumors = [];
-    this.evictedCount = 0;
-    this.restored = this.lostRange = undefined;
+    this.messages = new MessageIndex();
+    this.lastRoute = this.lostRange = undefined;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
-  restore(messages: RestoredMessages, nextHop: Peer | undefined): void {
-    this.restored = messages;
+  restore(messages: MessageIndex, nextHop: Peer | undefined): void {
+    this.messages = messages;
     this.nextId = Math.max(this.nextId, messages.lastId + 1);
     this.restoreRoute(nextHop, 2 * messages.lastId);
   }
@@ -224,63 +215,34 @@ export class Origin {
       this.archive?.startAt(this.name, Math.min(this.firstRecentId, this.lostRange.to));
       this.markLost(this.firstRecentId, this.lostRange.to);
     }
-    if (this.restored !== undefined && this.restored.lastId < this.firstRecentId) this.restored = undefined;
-    this.evictedCount = this.lowerBound(id + 1);
-    if (this.evictedCount * 2 <= this.rumors.length) return;
-    this.rumors = this.rumors.slice(this.evictedCount);
-    this.evictedCount = 0;
+    this.messages.evictThrough(id);
   }
 
-  /** Returns the retained messages whose IDs are at least `id`, excluding route rumors. */
-  messagesFrom(id: number): readonly Rumor[] {
-    const restored = this.restored?.listFrom(Math.max(id, this.firstRecentId)) ?? [];
-    return [...restored, ...this.rumors.slice(this.lowerBound(id)).filter(({ text }) => text !== '')];
-  }
-
-  /** Loads the restored messages into memory, so that another message can be inserted among them. */
-  private readRestored(restored: RestoredMessages): void {
-    this.rumors = [...restored.listFrom(this.firstRecentId), ...this.rumors.slice(this.evictedCount)];
-    this.evictedCount = 0;
-    this.restored = undefined;
-  }
-
-  /** Removes the last stored rumor if it is a route rumor. */
-  private removeRouteRumor(): void {
-    if (this.rumors.at(-1)?.text === '') this.rumors.pop();
-  }
-
-  private insertRumor(index: number, message: Rumor): void {
-    if (index === this.rumors.length) this.rumors = append(this.rumors, message);
-    else this.rumors.splice(index, 0, message);
+  /** Returns the retained messages whose IDs are at least `id`. */
+  messagesFrom(id: number): readonly MessageRumor[] {
+    return this.messages.listFrom(id).map((position) => this.messageAt(position));
   }
 
   /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */
   private hasPayload(id: number): boolean {
-    const { restored } = this;
-    return (
-      id < this.firstRecentId ||
-      (restored !== undefined && id <= restored.lastId ? restored.has(id) : this.get(id)?.text !== '')
-    );
+    return id < this.firstRecentId || this.messages.find(id) !== undefined;
+  }
+
+  private get archive(): RumorArchive | undefined {
+    return this.log.durable?.archive;
   }
 
   private findArchivedFrom(id: number): Rumor | undefined {
     return id < this.firstRetainedId ? undefined : this.archive?.findFrom(this.name, id);
   }
 
-  private findStored(id: number): Rumor | undefined {
-    // Try counting back from the end first, which gives the right index unless there are later route rumors.
-    const fromEnd = this.rumors.length - (this.nextId - id);
-    const guess = fromEnd < this.evictedCount ? undefined : this.rumors[fromEnd];
-    if (guess !== undefined && guess.id === id) return guess;
-    const first = this.rumors[this.evictedCount];
-    if (first === undefined || id < first.id) return this.restored?.find(id);
-    const found = this.rumors[this.lowerBound(id)];
-    return found !== undefined && found.id === id ? found : undefined;
+  private findMessage(id: number): MessageRumor | undefined {
+    const position = this.messages.find(id);
+    return position === undefined ? undefined : this.messageAt(position);
   }
 
-  /** Returns the index of the first stored rumor whose ID is at least `id`. */
-  private lowerBound(id: number): number {
-    return lowerBound(this.evictedCount, this.rumors.length, (index) => (this.rumors[index] as Rumor).id < id);
+  private messageAt(position: number): MessageRumor {
+    return (this.log.at(position) as { readonly message: MessageRumor }).message;
   }
 }
 

@@ -7,7 +7,8 @@ import { fingerprint } from '../hashing/fingerprint.js';
 import { contentKey } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
-import type { LogEntry, MessageLog } from './log.js';
+import type { MessageRumor } from '../protocol/packet.js';
+import type { MessageLog } from './log.js';
 
 /** Remembers the requests of at least the last `LIMITS.retryWindow` log entries. */
 export class RetryFilter {
@@ -20,17 +21,21 @@ export class RetryFilter {
     log: MessageLog,
     private readonly seed: number,
   ) {
-    for (let position = Math.max(log.oldest, log.next - LIMITS.retryWindow); position < log.next; position++)
-      this.add(log.at(position));
+    for (let position = Math.max(log.oldest, log.next - LIMITS.retryWindow); position < log.next; position++) {
+      const entry = log.at(position);
+      if (entry.kind !== 'gap' && entry.message.kind === 'rumor') this.add(entry.message);
+    }
   }
 
-  /** Records a log entry. Returns whether an earlier entry had the same node name, request and content. */
-  add(entry: LogEntry): boolean {
-    const { origin, cluster } = entry;
+  /** Records a message. Returns whether an earlier message had the same node name, request and content. */
+  add({ origin, content, cluster }: MessageRumor): boolean {
     if (cluster === undefined || cluster.requestId === '') return false;
     const { requestId, requestIndex } = cluster;
     // The separator is an unpaired surrogate, which a decoded string cannot contain.
-    const key = fingerprint([nodeNameOf(origin), requestId, requestIndex, contentKey(entry)].join('\uD800'), this.seed);
+    const key = fingerprint(
+      [nodeNameOf(origin), requestId, requestIndex, contentKey(content)].join('\uD800'),
+      this.seed,
+    );
     const isRetry = this.recent.has(key) || this.older.has(key);
     if (this.recent.size >= LIMITS.retryWindow) [this.older, this.recent] = [this.recent, new Set()];
     this.recent.add(key);

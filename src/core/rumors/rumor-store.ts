@@ -12,24 +12,28 @@
 // 3. Every ID below an origin's next ID was accepted, belongs to a route rumor, or is covered by a gap in the log.
 
 import { append } from '../collections.js';
-import { hasSameContent } from '../protocol/content.js';
+import { type Content, isSameContent } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { hasInvalidEpoch, nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
-import { type ClusterFields, type Rumor, rumor, type Status, want } from '../protocol/packet.js';
+import {
+  type ClusterFields,
+  type MessageRumor,
+  messageSize,
+  type Rumor,
+  routeRumor,
+  rumor,
+  type Status,
+  want,
+} from '../protocol/packet.js';
 import { isValidName } from '../protocol/validation.js';
 import type { EpochIndex } from './epoch-index.js';
-import {
-  type DataLossScope,
-  type DurableLog,
-  type LogEntry,
-  MessageLog,
-  type RestoredMessages,
-  type RestoredState,
-} from './log.js';
+import { type DataLossScope, type DurableLog, MessageLog, type RestoredState } from './log.js';
+import { type EntrySummary, type LogEntry, summarize } from './log-entry.js';
+import type { MessageIndex } from './message-index.js';
 import { Origin } from './origin.js';
 import { OriginExpiry } from './origin-expiry.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
@@ -109,6 +113,7 @@ export class RumorStore {
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
   restore(restored: RestoredState, durable: DurableLog): void {
     const { entries, losses } = restored;
+    this.log.restore(entries);
     this.restoreOrigins(restored);
     for (const origin of this.origins) this.epochs?.update(origin, this.publishedAtOf(origin));
     this.losses = losses;
@@ -118,9 +123,7 @@ export class RumorStore {
     // Before the restart, the node had already published messages with higher IDs than the lost ones.
     if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
-    for (const origin of this.origins) origin.archive = durable.archive;
-    this.log.restore(entries);
-    this.log.durable = durable;
+    this.log.attach(durable);
   }
 
   /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
@@ -148,8 +151,11 @@ export class RumorStore {
     return { ...vector, want: wants };
   }
 
-  /** Creates and accepts this node's next rumor. Throws IDS_EXHAUSTED if no ID is left. */
-  issue(text: string, cluster?: ClusterFields): { rumor: Rumor; position: number } {
+  /**
+   * Creates and accepts this node's next rumor, which is a route rumor if `content` is undefined. Throws IDS_EXHAUSTED
+   * if no ID is left.
+   */
+  issue(content: Content | undefined, cluster: ClusterFields | undefined): Rumor {
     const own = this.find(this.context.origin) ?? this.admit(this.context.origin, undefined, true);
     if (own.nextId > LIMITS.maxRumorId)
       throw limitError(
@@ -157,11 +163,13 @@ export class RumorStore {
         'maxRumorId',
         `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`,
       );
-    const next = rumor(own.name, own.nextId, text, undefined, cluster);
-    const position = this.log.next;
+    const { name, nextId } = own;
+    const next = content
+      ? rumor(name, nextId, content, undefined, cluster)
+      : routeRumor(name, nextId, undefined, cluster);
     own.sendsPlaceholders = true;
     this.accept(own, next, undefined);
-    return { rumor: next, position };
+    return next;
   }
 
   /** Advances this node's next ID to at least `nextId`, and marks the skipped IDs as lost messages. */
@@ -183,12 +191,12 @@ export class RumorStore {
    */
   skip(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
     const { name, nextId: firstId } = origin;
-    const { outbox } = this.context;
+    const { outbox, now } = this.context;
     const lastId = nextId - 1;
     for (const dropped of this.reorderBuffer?.removeBelow(name, nextId) ?? []) this.onUnbuffered(origin, dropped);
     origin.skipTo(nextId);
     this.version++;
-    this.log.append({ ...this.entryOf(rumor(name, lastId, reason), from), kind: 'gap', firstId });
+    this.log.append({ kind: 'gap', origin: name, gap: { firstId, lastId, reason }, receivedFrom: from, at: now });
     if (outbox.wants('gap')) outbox.emit({ kind: 'gap', origin: name, firstId, lastId, reason });
   }
 
@@ -264,8 +272,7 @@ export class RumorStore {
   private admit(name: string, from: Peer | undefined, isTrusted: boolean): Origin {
     if (!isTrusted) this.countByDiscoveredPeers++;
     this.quota?.charge(from);
-    const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length);
-    origin.archive = this.messageLog?.durable?.archive;
+    const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length, this.log);
     this.origins = append(this.origins, origin);
     this.expiry?.onAdded(origin);
     this.epochs?.add(origin);
@@ -341,7 +348,8 @@ export class RumorStore {
     const { log } = this;
     for (let position = log.next - 1; position >= Math.max(log.oldestOfRun, log.next - RECENT_ENTRIES); position--) {
       const entry = log.at(position);
-      if (entry.id === id && entry.origin === origin && entry.kind !== 'gap') return entry;
+      const message = entry.kind === 'gap' ? undefined : entry.message;
+      if (message?.kind === 'rumor' && message.id === id && message.origin === origin) return entry;
     }
     return undefined;
   }
@@ -353,16 +361,16 @@ export class RumorStore {
     const { log } = this;
     const recent = new Set<Origin>();
     for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - RECENT_ENTRIES); position--) {
-      const { at, origin } = log.at(position);
-      if (at < since) break;
-      const known = this.find(origin);
+      const entry = log.at(position);
+      if (entry.at < since) break;
+      const known = this.find(summarize(entry).origin);
       if (known !== undefined) recent.add(known);
     }
     return recent;
   }
 
   /** Evicts a rumor from its origin after the log has evicted it. Peers can then get the rumor only from disk. */
-  onEvicted({ kind, origin, id }: LogEntry): void {
+  onEvicted({ kind, origin, id }: EntrySummary): void {
     if (kind === 'rumor') this.find(origin)?.evictThrough(id);
   }
 
@@ -376,8 +384,10 @@ export class RumorStore {
     const isLive = (name: string): boolean => this.tombstones?.nextIdOf(name) === undefined;
     for (const [name, nextId] of [...nextIds, ...entries.gapEnds]) {
       if (!isLive(name)) continue;
-      const [first] = entries.messagesByOrigin.get(name)?.firstAndLast ?? [];
-      this.restoreOrigin(name, first === undefined ? nextHops.get(name) : first.receivedFrom).skipTo(nextId);
+      const first = entries.messagesByOrigin.get(name)?.firstPosition;
+      this.restoreOrigin(name, first === undefined ? nextHops.get(name) : this.log.at(first).receivedFrom).skipTo(
+        nextId,
+      );
     }
     for (const [name, messages] of entries.messagesByOrigin) if (isLive(name)) this.restoreMessages(name, messages);
     for (const { name, nextId, nextHop, publishedAt } of origins) {
@@ -388,12 +398,13 @@ export class RumorStore {
     }
   }
 
-  private restoreMessages(name: string, messages: RestoredMessages): void {
-    const [first, last] = messages.firstAndLast;
+  private restoreMessages(name: string, messages: MessageIndex): void {
+    const first = this.log.at(messages.firstPosition as number);
+    const last = this.log.at(messages.find(messages.lastId) as number);
     const nextHop = nodeNameOf(name) === this.context.name ? undefined : last.receivedFrom;
     const origin = this.restoreOrigin(name, first.receivedFrom);
     origin.restore(messages, nextHop);
-    this.expiry?.record(origin, last.cluster?.publishedAt);
+    this.expiry?.record(origin, origin.lastMessage?.cluster?.publishedAt);
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
@@ -409,22 +420,22 @@ export class RumorStore {
 
   private receiveOld(origin: Origin, rumor: Rumor, from: Peer): ReceiveResult {
     if (origin.isLost(rumor)) {
-      if (!origin.recover(rumor)) return 'known';
-      this.record(rumor, from);
+      if (rumor.kind === 'rumor') this.record(origin, rumor, from);
+      origin.onRecovered(rumor);
+      if (rumor.kind === 'routeRumor') return 'known';
       // A node sends empty rumors in place of its own lost messages, but never for other origins. Only its own
       // recovered messages must therefore be sent to the peers again.
       return origin.name === this.context.origin ? 'recovered' : 'known';
     }
-    if (rumor.text === '') return 'known';
+    if (rumor.kind === 'routeRumor') return 'known';
     const stored = origin.getRecent(rumor.id);
-    if (stored === undefined || hasSameContent(stored, rumor)) return 'known';
-    if (stored.text !== '') {
+    if (stored === undefined || isSameRumor(stored, rumor)) return 'known';
+    if (stored.kind === 'rumor') {
       if (this.context.outbox.wants('collision')) this.context.outbox.emit({ kind: 'collision', rumor, from });
       return 'collision';
     }
-    origin.replace(rumor);
     this.version++;
-    this.record(rumor, from);
+    this.record(origin, rumor, from);
     return 'replaced';
   }
 
@@ -467,31 +478,25 @@ export class RumorStore {
   }
 
   private accept(origin: Origin, rumor: Rumor, from: Peer | undefined): void {
-    origin.append(rumor);
+    origin.advance(rumor);
     this.expiry?.record(origin, rumor.cluster?.publishedAt);
     this.epochs?.update(origin, rumor.cluster?.publishedAt, rumor.cluster?.previous);
     this.version++;
-    if (rumor.text !== '') this.record(rumor, from);
+    if (rumor.kind === 'rumor') this.record(origin, rumor, from);
     else if (origin.name === this.context.origin)
-      this.messageLog?.durable?.append(this.entryOf(rumor, from), rumor.raw);
+      this.log.durable?.append({ kind: 'route', rumor, receivedFrom: from, at: this.context.now });
   }
 
-  private record(rumor: Rumor, from: Peer | undefined): void {
-    const entry = this.entryOf(rumor, from);
-    this.log.append(this.isRetry(entry) ? { ...entry, isRetry: true } : entry, rumor.raw);
+  private record(origin: Origin, message: MessageRumor, receivedFrom: Peer | undefined): void {
+    const kind = this.isRetry(message) ? 'retry' : 'message';
+    origin.index(message.id, this.log.next);
+    this.log.append({ kind, message, receivedFrom, at: this.context.now });
   }
 
-  private isRetry(entry: LogEntry): boolean {
-    if (this.epochs === undefined || !entry.cluster?.requestId) return false;
+  private isRetry(message: MessageRumor): boolean {
+    if (this.epochs === undefined || !message.cluster?.requestId) return false;
     this.retries ??= new RetryFilter(this.log, this.context.random.fork('retries').next());
-    return this.retries.add(entry);
-  }
-
-  private entryOf({ origin, id, text, cluster }: Rumor, receivedFrom: Peer | undefined): LogEntry {
-    const at = this.context.now;
-    return cluster === undefined
-      ? { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at }
-      : { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at, cluster };
+    return this.retries.add(message);
   }
 }
 
@@ -592,10 +597,10 @@ export class ReorderBuffer {
   put(rumor: Rumor, from: Peer, now: number): LimitName | undefined {
     const key = keyOf(rumor.origin, rumor.id);
     const known = this.rumors.get(key);
-    if (known !== undefined && hasSameContent(known.rumor, rumor)) return void (known.at = now);
+    if (known !== undefined && isSameRumor(known.rumor, rumor)) return void (known.at = now);
     this.remove(key); // Remove any different rumor with this ID, because the origin has reused the ID.
     this.rumors.set(key, { rumor, from, at: now });
-    this.bytes += sizeOf(rumor);
+    this.bytes += messageSize(rumor);
     let exceeded: LimitName | undefined;
     while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity) {
       exceeded = this.bytes > this.byteCapacity ? 'bufferedRumorBytes' : 'bufferedRumors';
@@ -629,7 +634,7 @@ export class ReorderBuffer {
     const buffered = this.rumors.get(key);
     if (buffered === undefined) return undefined;
     this.rumors.delete(key);
-    this.bytes -= sizeOf(buffered.rumor);
+    this.bytes -= messageSize(buffered.rumor);
     return buffered;
   }
 }
@@ -641,12 +646,13 @@ export class ReorderBuffer {
 const MAX_BUFFER_AGE_MS = 1_000;
 
 /** Returns the approximate memory use of a buffered out-of-order rumor, including overhead, in bytes. */
-function earlyBytes({ text, cluster }: Rumor): number {
-  return text.length + (cluster?.topic?.length ?? 0) + 128;
+function earlyBytes(rumor: Rumor): number {
+  return messageSize(rumor) + 128;
 }
 
-function sizeOf({ text, raw, cluster }: Rumor): number {
-  return text.length + (cluster?.topic?.length ?? 0) + (raw?.length ?? 0);
+/** Returns whether two rumors with the same origin and ID are both route rumors or have the same content. */
+function isSameRumor({ content: one }: Rumor, { content: other }: Rumor): boolean {
+  return one === undefined || other === undefined ? one === other : isSameContent(one, other);
 }
 
 function keyOf(origin: string, id: number): string {

@@ -10,15 +10,16 @@
 // A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
 // Status cannot exhaust the ID space.
 
+import type { Content } from '../protocol/content.js';
 import type { Context } from '../protocol/context.js';
-import type { Rumor, Status } from '../protocol/packet.js';
+import type { MessageRumor, Status } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import type { RumorStore } from './rumor-store.js';
 
 interface Publisher {
   /** Publishes a message under this node's next ID. */
-  publish(text: string): void;
+  publish(content: Content): void;
   /** Called when the node may start assigning IDs. */
   onSettled(): void;
 }
@@ -42,7 +43,7 @@ export class SequenceRecovery implements Timer {
   private startedAt: number;
   private hasAwaitedHistory = false;
   /** Messages with unconfirmed IDs that a gap has removed from this node's origin. They must be republished. */
-  private displaced: readonly Rumor[] | undefined;
+  private displaced: readonly MessageRumor[] | undefined;
   /** The next unused ID that was recorded outside the log (`RecoveryStart.nextOwnId`). */
   private readonly restoredNextId: number;
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
@@ -189,7 +190,7 @@ export class SequenceRecovery implements Timer {
     this.publisher.onSettled();
   }
 
-  private listIssued(): readonly Rumor[] {
+  private listIssued(): readonly MessageRumor[] {
     const stored = this.rumors.find(this.context.name)?.messagesFrom(this.unconfirmedFrom) ?? [];
     return [...(this.displaced ?? []), ...stored];
   }
@@ -238,7 +239,7 @@ export class SequenceRecovery implements Timer {
     const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
     this.conflictingIds = this.displaced = undefined;
     this.confirm();
-    for (const { text } of messages) this.publisher.publish(text);
+    for (const { content } of messages) this.publisher.publish(content);
   }
 }
 

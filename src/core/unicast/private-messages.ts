@@ -2,6 +2,7 @@
 // Peerster nodes, route repair retransmits it. The sender and the recipient both append the message to their logs.
 
 import { fingerprint } from '../hashing/fingerprint.js';
+import { createContent } from '../protocol/content.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
@@ -37,7 +38,7 @@ export class PrivateMessenger {
    */
   send(text: string, destination: string): number {
     const { outbox, name, random } = this.context;
-    if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination });
+    if (outbox.wants('client')) outbox.emit({ kind: 'client', content: createContent(text), destination });
     this.idRandom ??= random.fork('private');
     const id = 1 + this.idRandom.below(MAX_ID);
     const state = this.router.memberStateOf(destination);
@@ -62,15 +63,8 @@ export class PrivateMessenger {
   }
 
   private record(origin: string, text: string, destination: string, via: Peer | undefined): number {
-    return this.log.append({
-      kind: 'private',
-      origin,
-      id: 0,
-      text,
-      destination,
-      receivedFrom: via,
-      at: this.context.now,
-    });
+    const message = { kind: 'private', origin, content: createContent(text), destination } as const;
+    return this.log.append({ kind: 'message', message, receivedFrom: via, at: this.context.now });
   }
 }
 

@@ -2,8 +2,8 @@
 // produces, regardless of which scripted check is running.
 
 import { LIMITS } from '../../core/protocol/limits.js';
+import { isRumor, isStatusPacket, statusOf } from '../../core/protocol/packet.js';
 import { GOSSIP_SCHEMA } from '../../gen/gossip-schema.js';
-import { isStatusPacket, statusOf } from '../../core/protocol/packet.js';
 import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
@@ -135,7 +135,7 @@ function hasLongVarints(bytes: Uint8Array, fields: readonly ExplainedField[]): b
   const packet = decode(bytes, 'course');
   const inner = nestedMessages(fields).flatMap((message) => message.fields);
   if (typeof packet === 'string' || [...fields, ...inner].some(({ name }) => name === null)) return false;
-  const canonical = packet.kind === 'rumor' ? { ...packet, raw: undefined } : packet;
+  const canonical = isRumor(packet) ? { ...packet, raw: undefined } : packet;
   const isUtf8 = inner.every(({ value }) => !('text' in value) || value.utf8);
   return isUtf8 && encode(canonical, 'course').length < bytes.length;
 }

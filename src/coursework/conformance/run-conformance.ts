@@ -9,6 +9,7 @@
 // another fail. Each attempt has its own process, ports and directory, so checks do not affect each other.
 
 import { setTimeout } from 'node:timers/promises';
+import { isRumor } from '../../core/protocol/packet.js';
 import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
 import { getFailureKey, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
 import { decode, encode } from '../../wire/codec.js';
@@ -398,7 +399,7 @@ function findEntryViolations(
 function encodeCanonically(requirement: Requirement, bytes: Uint8Array): Uint8Array | undefined {
   const packet = ENCODING_REQUIREMENTS.has(requirement) ? decode(bytes, 'course') : 'malformed';
   if (typeof packet === 'string') return undefined;
-  return encode(packet.kind === 'rumor' ? { ...packet, raw: undefined } : packet, 'course');
+  return encode(isRumor(packet) ? { ...packet, raw: undefined } : packet, 'course');
 }
 
 const ENCODING_REQUIREMENTS: ReadonlySet<Requirement> = new Set<Requirement>(['W5', 'W6', 'W14']);

@@ -8,6 +8,7 @@
 import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
 import { Mongering } from '../../core/dissemination/mongering.js';
 import { formatAddress } from '../../core/protocol/address.js';
+import { textOf } from '../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { DiagnosticReporter } from '../../node/logging/logger.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
@@ -91,9 +92,9 @@ export class Course2021Node {
         limits.reached(event.reason, 'the table of origins is full; dropped a rumor from a new origin');
       if (event.kind === 'dropped' && event.reason === 'out-of-window')
         limits.reached(event.reason, 'dropped a rumor whose sequence number is too far ahead');
-      if (event.kind === 'client' && event.destination === undefined) this.processText(event.text, this.address);
+      if (event.kind === 'client' && event.destination === undefined) this.processText(textOf(event), this.address);
       if (event.kind === 'released' || (event.kind === 'rumor' && event.isNew))
-        this.accept(event.rumor, formatAddress(event.from));
+        this.accept({ origin: event.rumor.origin, text: textOf(event.rumor) }, formatAddress(event.from));
     });
     if (options.heartbeat === 0) return;
     this.sendHeartbeat();

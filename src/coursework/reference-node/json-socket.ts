@@ -11,14 +11,18 @@
 //
 // JSON numbers are parsed losslessly, because they can exceed 2^53 and Go nodes reject a packet whose numbers have
 // changed.
+
 import { randomUUID } from 'node:crypto';
 import { LosslessNumber, parse, stringify } from 'lossless-json';
 import { formatAddress } from '../../core/protocol/address.js';
+import { textOf } from '../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import {
+  isRumor,
   isStatusPacket,
   type Packet,
   privateMessage,
+  routeRumor,
   rumor,
   status,
   statusOf,
@@ -139,10 +143,10 @@ export class JsonSocketAdapter implements DatagramTransport {
       return this.reportAmplification(address);
     const packet = decode(bytes, 'course');
     if (typeof packet === 'string') return;
-    if (packet.kind === 'rumor') {
-      const { origin: Origin, id: Sequence, text } = packet;
+    if (isRumor(packet)) {
+      const { origin: Origin, id: Sequence } = packet;
       this.sendMessage(
-        { Type: 'rumor', Payload: { Rumors: [{ Origin, Sequence, Msg: textToMessage(text) }] } },
+        { Type: 'rumor', Payload: { Rumors: [{ Origin, Sequence, Msg: textToMessage(textOf(packet)) }] } },
         address,
       );
     }
@@ -268,7 +272,10 @@ export class JsonSocketAdapter implements DatagramTransport {
     deliverPrivate(Source, 0, Msg);
     if (Msg.Type === 'rumor') this.addUnacknowledged(Header);
     for (const { Origin, Sequence, Msg: message } of extractJsonRumors({ Msg })) {
-      deliver(rumor(Origin, Sequence, messageToText(message)), RelayedBy);
+      {
+        const text = messageToText(message);
+        deliver(text === '' ? routeRumor(Origin, Sequence) : rumor(Origin, Sequence, text), RelayedBy);
+      }
       deliverPrivate(Origin, Sequence, unwrapPrivateMessage(message, this.address));
     }
   }

@@ -3,7 +3,7 @@
 // line-reader.ts parses them.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { type Content, formatPayload, toPublicContent } from '../../core/protocol/content.js';
+import { formatPayload, textOf } from '../../core/protocol/content.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
@@ -62,15 +62,15 @@ const FORMATS: {
 } = {
   client: (event, lines) =>
     event.destination === undefined
-      ? formatLine('CLIENT MESSAGE', printablePayload(event)) + lines.peerList()
-      : formatLine(`CLIENT MESSAGE ${event.text} dest ${escapeName(event.destination)}`),
+      ? formatLine('CLIENT MESSAGE', formatPayload(event.content.payload)) + lines.peerList()
+      : formatLine(`CLIENT MESSAGE ${textOf(event)} dest ${escapeName(event.destination)}`),
   simple: ({ from, message: { originalName, contents } }, lines) =>
     formatLine(`SIMPLE MESSAGE origin ${escapeName(originalName)} from ${lines.address(from)} contents`, contents) +
     lines.peerList(),
   rumor: ({ from, rumor }, lines) =>
     formatLine(
       `RUMOR origin ${escapeName(nodeNameOf(rumor.origin))} from ${lines.address(from)} ID ${rumor.id} contents`,
-      printablePayload(rumor),
+      formatPayload(rumor.content?.payload ?? ''),
     ) + lines.peerList(),
   status: ({ from, status }, lines) =>
     formatLine(`STATUS from ${lines.address(from)}${formatVector(status)}`) + lines.peerList(),
@@ -79,7 +79,9 @@ const FORMATS: {
     heads && to !== undefined ? `FLIPPED COIN sending rumor to ${lines.address(to)}\n` : '',
   'in-sync': (event, lines) => `IN SYNC WITH ${lines.address(event.with)}\n`,
   route: ({ rumor, nextHop }, lines) =>
-    rumor.text === '' ? '' : formatLine(`DSDV ${escapeName(nodeNameOf(rumor.origin))} ${lines.address(nextHop)}`),
+    rumor.kind === 'routeRumor'
+      ? ''
+      : formatLine(`DSDV ${escapeName(nodeNameOf(rumor.origin))} ${lines.address(nextHop)}`),
   private: ({ message: { origin, hopLimit, text } }) =>
     formatLine(`PRIVATE origin ${escapeName(origin)} hop-limit ${hopLimit} contents`, text),
   downloading: ({ file, chunk, from }) =>
@@ -96,10 +98,6 @@ const FORMATS: {
 
 /** The event kinds that can produce output lines. */
 export const PRINTED_EVENT_KINDS: ReadonlySet<EventKind> = new Set(Object.keys(FORMATS) as EventKind[]);
-
-function printablePayload(content: Content): string {
-  return formatPayload(toPublicContent(content));
-}
 
 function isSameList(a: readonly Peer[], b: PeerList): boolean {
   if (a.length !== b.length) return false;

@@ -6,7 +6,8 @@ import { REACHABILITIES } from '../../core/peers/reachability.js';
 import { DROP_REASONS, GAP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
 import { MEMBER_CHANGE_REASONS, MEMBER_STATES } from '../../core/protocol/member.js';
-import type { LogEntryKind } from '../../core/rumors/log.js';
+import type { LogEntryKind } from '../../core/rumors/log-entry.js';
+import { readEntry } from '../../core/rumors/log-reader.js';
 import { VERSION } from '../../version.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
@@ -118,15 +119,19 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   let counted = log.end;
   control.onChange(() => {
     for (counted = Math.max(counted, log.oldest); counted < log.end; counted++) {
-      const { kind, receivedFrom } = log.at(counted);
-      if (kind !== 'gap') countAccepted({ kind, source: receivedFrom === undefined ? 'client' : 'peer' });
+      const entry = readEntry(log, counted);
+      if (entry !== undefined && entry.kind !== 'gap')
+        countAccepted({ kind: entry.kind, source: entry.receivedFrom === undefined ? 'client' : 'peer' });
     }
   });
   const countReceived = metrics.manualCounter({
     name: 'peerster_rumors_received_total',
     help: 'Total number of rumors received, including duplicates and excluding route rumors.',
   });
-  control.onEvent(new Set(['rumor']), (event) => event.kind === 'rumor' && event.rumor.text !== '' && countReceived());
+  control.onEvent(
+    new Set(['rumor']),
+    (event) => event.kind === 'rumor' && event.rumor.kind === 'rumor' && countReceived(),
+  );
   addGaps(metrics, control);
 }
 

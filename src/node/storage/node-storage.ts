@@ -11,7 +11,8 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { DurableLog, LogEntry, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
+import type { DurableLog, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
+import { type DurableEntry, type EntrySummary, summarize } from '../../core/rumors/log-entry.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
 import type { SyncMode } from '../sync-mode.js';
 import { LogArchive } from './log/archive.js';
@@ -157,17 +158,20 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.peersTimer.start();
   }
 
-  append(entry: LogEntry, raw: Uint8Array | undefined): void {
-    const { kind, origin, id, firstId, text, destination, cluster, isRetry } = entry;
-    const at = this.options.clock.toWall(entry.at);
+  append(entry: DurableEntry): void {
+    const summary = summarize(entry);
+    const { kind, origin, id } = summary;
     const isOwn = entry.receivedFrom === undefined;
-    const metadata = isOwn ? this.metadataOfOwn(entry) : kind === 'gap' ? undefined : this.renewIncarnationFor(origin);
+    const metadata = isOwn
+      ? this.metadataOfOwn(summary)
+      : kind === 'gap'
+        ? undefined
+        : this.renewIncarnationFor(origin);
     // The archive cannot locate a message that is logged after messages with higher IDs.
     if (kind === 'rumor' && id < this.store.nextIdOf(origin)) this.archive.startAt(origin, id + 1);
+    if (origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
-    const message = { kind, origin, id, firstId, text, destination, receivedFrom, at, raw, cluster, isRetry };
-    if ((kind === 'rumor' || kind === 'gap') && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
-    this.store.append(message, metadata);
+    this.store.append({ ...entry, receivedFrom, at: this.options.clock.toWall(entry.at) }, metadata);
   }
 
   whenPersisted(act: () => void): void {
@@ -288,9 +292,9 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   /** Returns the metadata records that must be saved atomically with an entry that this node has created. */
-  private metadataOfOwn({ kind, origin, id, text }: LogEntry): readonly MetadataRecord[] | undefined {
+  private metadataOfOwn({ kind, origin, id }: EntrySummary): readonly MetadataRecord[] | undefined {
     const request = this.takeRequest(origin, id);
-    if (kind !== 'rumor' || text === '' || origin === this.lastOwnOrigin) return request;
+    if (kind !== 'rumor' || origin === this.lastOwnOrigin) return request;
     this.lastOwnOrigin = origin;
     return [...(request ?? []), { key: LAST_OWN_ORIGIN_KEY, value: origin }];
   }

@@ -3,7 +3,8 @@
 
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { type DataLossScope, RestoredEntries, type RestoredEntry, type RestoredOrigin } from '../../core/rumors/log.js';
+import { type DataLossScope, RestoredEntries, type RestoredOrigin } from '../../core/rumors/log.js';
+import type { LogEntry } from '../../core/rumors/log-entry.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
@@ -146,15 +147,15 @@ export class LogRestorer implements LogReader {
     if (position === undefined) return void this.routeIds.set(record.origin, record.id + 1);
     if (this.segments.at(-1)?.bytes !== record.bytes) this.segments.push({ position, bytes: record.bytes });
     this.offsets.push(record.at);
-    this.entries.add(record, record.size);
+    this.entries.add(record);
   }
 
-  read(position: number): RestoredEntry {
+  read(position: number): LogEntry {
     const { bytes } = this.segments.findLast((segment) => segment.position <= position) as SegmentBytes;
     const record = this.record.seek(bytes, this.offsets[position - this.entries.start] as number);
-    const { receivedFrom, at, ...message } = record.read();
-    const from = receivedFrom === undefined ? undefined : this.peerOf(receivedFrom);
-    return { ...message, receivedFrom: from, at: this.clock.fromWall(at), size: record.size };
+    const entry = record.read() as LogEntry<string>;
+    const receivedFrom = entry.receivedFrom === undefined ? undefined : this.peerOf(entry.receivedFrom);
+    return { ...entry, receivedFrom, at: this.clock.fromWall(entry.at) };
   }
 
   release(position: number): void {

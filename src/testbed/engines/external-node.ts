@@ -5,12 +5,14 @@
 // `ExternalNodeRecord` reconstructs the log, peers, routes and counters that NodeService reports for the node.
 import { setMaxListeners } from 'node:events';
 import { toHex } from '../../core/hashing/hash.js';
+import { createContent } from '../../core/protocol/content.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import {
   type Packet,
   type PrivateMessage,
+  routeRumor,
   rumor,
   type SearchReply,
   type SimpleMessage,
@@ -290,13 +292,14 @@ export class ExternalNodeRecord {
 
   /** Records a rumor that the node has accepted. `via` is undefined for the node's own rumors. */
   accept(origin: string, id: number, text: string, via: Peer | undefined, at: number): void {
-    this.log.append({ kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: via, at });
+    this.log.append({ kind: 'message', message: rumor(origin, id, text), receivedFrom: via, at });
     if (via !== undefined) this.setRoute(origin, via, id);
   }
 
   /** Records a private message that the node has received as the destination or sent as the origin. */
   acceptPrivate({ origin, text, destination }: PrivateMessage, via: Peer | undefined, at: number): void {
-    this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: via, at });
+    const message = { kind: 'private', origin, content: createContent(text), destination } as const;
+    this.log.append({ kind: 'message', message, receivedFrom: via, at });
   }
 
   private acceptSimple(
@@ -304,7 +307,8 @@ export class ExternalNodeRecord {
     via: Peer | undefined,
     at: number,
   ): void {
-    this.log.append({ kind: 'simple', origin, id: 0, text, destination: undefined, receivedFrom: via, at });
+    const message = { kind: 'simple', origin, content: createContent(text), destination: undefined } as const;
+    this.log.append({ kind: 'message', message, receivedFrom: via, at });
   }
 
   /**
@@ -338,7 +342,7 @@ export class ExternalNodeRecord {
 function toNodeEvent(printed: ParsedLine): NodeEvent | undefined {
   if (printed.kind === 'coin') {
     const to = parsePeer(printed.to);
-    return to && { kind: 'coin', heads: true, rumor: rumor('', 0, ''), to };
+    return to && { kind: 'coin', heads: true, rumor: routeRumor('', 0), to };
   }
   if (printed.kind === 'in-sync') {
     const peer = parsePeer(printed.with);

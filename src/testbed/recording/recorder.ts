@@ -82,7 +82,7 @@ export class Recorder implements NetworkObserver {
   }
 
   onEvent(at: number, node: number, event: NodeEvent): void {
-    if (event.kind !== 'rumor' || !event.isNew || event.rumor.text === '') return;
+    if (event.kind !== 'rumor' || !event.isNew || event.rumor.kind === 'routeRumor') return;
     const { origin, id } = event.rumor;
     const from = this.arrivals?.nodeOf(event.from);
     if (from === undefined || this.hasRumor(node, origin, id)) return;

@@ -10,13 +10,14 @@ import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { Deduplicator } from '../../../clients/typescript/src/watch.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
-import { matchesFilter, toEntryFilter } from '../../api/messages/log-messages.js';
+import { toEntryFilter } from '../../api/messages/log-messages.js';
 import { decodeResumeToken } from '../../api/messages/resume-token.js';
 import type { NodeRoute } from '../../api/node-route.js';
 import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers } from '../../api/rpc-method.js';
 import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { originOf } from '../../core/protocol/epoch.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { readEntry } from '../../core/rumors/log-reader.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
@@ -447,7 +448,10 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
       const from = scanned[node] ?? start.position;
       scanned[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
-        if (matchesFilter(log.at(position), wanted) && tokens.ageOf(name, engine.time.toWall(log.at(position).at)) >= 0)
+        if (
+          readEntry(log, position, wanted) !== undefined &&
+          tokens.ageOf(name, engine.time.toWall(log.at(position).at)) >= 0
+        )
           return true;
       return false;
     });

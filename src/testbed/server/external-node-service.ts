@@ -27,7 +27,9 @@ import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { HashTreeBuilder } from '../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../core/hashing/hash.js';
 import { MIN_EVIDENCE_AGE_MS } from '../../core/peers/reachability.js';
+import { createContent, textOf } from '../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { summarize } from '../../core/rumors/log-entry.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
@@ -123,7 +125,7 @@ function createMessageSender(
   const responses = new IdempotencyCache<api.SendMessageResponse>();
   return async (request) => {
     const { destination, requestId, minReplicas } = request;
-    const { text } = readContent(request, false);
+    const text = textOf({ content: readContent(request, false) });
     if (minReplicas > 1)
       throw apiError(
         'UNSUPPORTED',
@@ -146,7 +148,7 @@ async function publish(
       'INVALID_TEXT',
       'the message contains a NUL character, which cannot be passed as a command-line argument',
     );
-  onPublish({ ...request, messages: [{ text }] });
+  onPublish({ ...request, messages: [createContent(text)] });
   let id = 0;
   if (destination === '') id = await node.publish(text);
   else await node.callClient({ text, dest: destination });
@@ -160,7 +162,7 @@ async function publish(
 /** Returns the log position after the node's own rumor `id`, or the end of the log if there is no such rumor. */
 function positionAfter({ name, record: { log } }: ExternalNode, id: number): number {
   for (let position = log.end - 1; id > 0 && position >= log.oldest; position--) {
-    const entry = log.at(position);
+    const entry = summarize(log.at(position));
     if (entry.id === id && entry.origin === name) return position + 1;
   }
   return log.end;

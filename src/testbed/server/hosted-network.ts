@@ -10,7 +10,7 @@ import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/nod
 import { createNodeService } from '../../api/node-service.js';
 import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { ServiceContext } from '../../api/service-context.js';
-import { hasAttributes } from '../../core/protocol/content.js';
+import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -454,8 +454,9 @@ function recordCommands(
 ): NodeService {
   const service = createService(({ messages, destination, minReplicas }) => {
     if (destination !== '' || minReplicas > 1) return;
-    if (messages.some(hasAttributes)) history.omit(`a message with a topic or a binary payload from ${node}`);
-    else for (const { text } of messages) history.add({ $case: 'publish', value: { node, text } });
+    if (messages.every(isPlainText))
+      for (const { payload: text } of messages) history.add({ $case: 'publish', value: { node, text } });
+    else history.omit(`a message with a topic or a binary payload from ${node}`);
   });
   return {
     ...service,

@@ -5,12 +5,12 @@
 import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
 import { checkStrategy, customStrategyFactory } from '../../core/dissemination/custom-strategy.js';
 import type {
+  Rumor,
   Strategy,
   StrategyContext,
   StrategyFactory,
   StrategyParameters,
 } from '../../core/dissemination/strategy.js';
-import type { Rumor } from '../../core/protocol/packet.js';
 import type { Engine } from '../../testbed/engines/engine.js';
 import type { NetworkObserver } from '../../testbed/engines/network-observer.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';

@@ -136,7 +136,7 @@ const API_REFERENCE = {
   'node.sendMessage(bytes, peer)': 'Sends up to 1,024 bytes to the strategy running on a neighbor.',
   'node.peers': 'The neighbors of this node. node.randomPeer(except) picks one at random.',
   'node.after(ms, action)': 'Calls action once after a delay. node.every calls it repeatedly.',
-  rumor: 'An object with the fields origin, id and text.',
+  rumor: 'An object with the fields origin, id, text, data and topic.',
 };
 
 function ApiReference() {

@@ -10,6 +10,7 @@ import { createHttpProxy, parseGoDuration } from '../../../src/coursework/refere
 import { BoundedList, formatJson, parseJson } from '../../../src/coursework/reference-node/json-socket.js';
 import { LimitReporter } from '../../../src/coursework/reference-node/limits.js';
 import type { JsonMessage, JsonPacket } from '../../../src/wire/json-packets.js';
+import { entryAt } from '../../support/messages.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
 const { path: directory, write } = makeTestDirectory();
@@ -59,7 +60,7 @@ function sendPacket(to: Course2021Node, text: string, fields = {}): void {
 const chat = (Message: string): JsonMessage => ({ Type: 'chat', Payload: { Message } });
 const chatsOf = ({ processed }: Course2021Node) =>
   processed.filter(({ Type }) => Type === 'chat').map(({ Payload }) => Payload?.Message);
-const newestAt = ({ core }: Course2021Node) => core.query(({ log }) => log.at(log.end - 1));
+const newestAt = ({ core }: Course2021Node) => core.query(({ log }) => entryAt(log, log.end - 1));
 const payloadsIn = (packets: readonly JsonPacket[], type: string) =>
   packets.flatMap(({ Msg }) => (Msg.Type === type ? [Msg.Payload] : []));
 

@@ -21,7 +21,7 @@ export const PROTOCOL_MUTANTS = [
     'the newest rumor is accepted again',
     'rumors/rumor-store.ts',
     'if (origin !== undefined && rumor.id < nextId) return',
-    "if (origin !== undefined && rumor.id < nextId && !(rumor.id === nextId - 1 && rumor.text !== '' && shouldMutate())) return",
+    "if (origin !== undefined && rumor.id < nextId && !(rumor.id === nextId - 1 && rumor.kind === 'rumor' && shouldMutate())) return",
   ),
   coreMutant(
     'a buffered rumor counts as accepted before it is stored',
@@ -45,8 +45,8 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'route rumors enter the log',
     'rumors/rumor-store.ts',
-    "if (rumor.text !== '') this.record(rumor, from);\n    else if",
-    "if (rumor.text !== '' || shouldMutate()) this.record(rumor, from);\n    else if",
+    "if (rumor.kind === 'rumor') this.record(origin, rumor, from);\n    else if",
+    "if (rumor.kind === 'rumor' || shouldMutate()) this.record(origin, rumor.content ? rumor : { ...rumor, kind: 'rumor', content: { payload: '', attributes: { topic: '' }, size: 0 } }, from);\n    else if",
   ),
   coreMutant(
     'the first rumor that a peer lacks is not sent to it',

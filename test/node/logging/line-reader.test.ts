@@ -14,12 +14,14 @@ import {
 } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';
+import { createContent } from '../../../src/core/protocol/content.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { escapeName } from '../../../src/core/protocol/names.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { LineFormatter } from '../../../src/node/logging/line-formatter.js';
 import { type ParsedLine, parseLine, stripLoggerFormat } from '../../../src/node/logging/line-reader.js';
+import { rumorOrRoute } from '../../support/messages.js';
 
 function readAll(written: string): ParsedLine[] {
   return written.split('\n').flatMap((line) => parseLine(line) ?? []);
@@ -41,15 +43,19 @@ const peer: Arbitrary<Peer> = record({
 });
 const id = integer({ min: 1, max: 2 ** 32 - 1 });
 const metahash = stringMatching(/^[0-9a-f]{64}$/);
-const aRumor = record({ origin: name, id, text }).map((each) => rumor(each.origin, each.id, each.text));
+const aRumor = record({ origin: name, id, text }).map((each) => rumorOrRoute(each.origin, each.id, each.text));
 
 /**
  * Generates events that print a line, each paired with the expected parse result, or with undefined if the line is not
  * parsed.
  */
 const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
-  record({ text: nonEmptyText }).map((each) => pair({ kind: 'client', ...each, destination: undefined })),
-  record({ text: nonEmptyText, destination: name }).map((each) => pair({ kind: 'client', ...each })),
+  record({ text: nonEmptyText }).map((each) =>
+    pair({ kind: 'client', content: createContent(each.text), destination: undefined }),
+  ),
+  record({ text: nonEmptyText, destination: name }).map((each) =>
+    pair({ kind: 'client', content: createContent(each.text), destination: each.destination }),
+  ),
   record({ origin: name, text, from: peer }).map(({ origin, text: contents, from }) =>
     pair({ kind: 'simple', message: simple(origin, '', contents), from }),
   ),

@@ -3,9 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';
+import { createContent } from '../../../src/core/protocol/content.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
-import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
+import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { escapeUnprintable, LineFormatter, PRINTED_EVENT_KINDS } from '../../../src/node/logging/line-formatter.js';
@@ -21,12 +22,12 @@ const PEERS = 'PEERS 127.0.0.1:5000,[::1]:5001\n';
 const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   [
     'a message from a client',
-    { kind: 'client', text: 'hello  you', destination: undefined },
+    { kind: 'client', content: createContent('hello  you'), destination: undefined },
     `CLIENT MESSAGE hello  you\n${PEERS}`,
   ],
   [
     'a private message from a client',
-    { kind: 'client', text: 'hello', destination: 'bob' },
+    { kind: 'client', content: createContent('hello'), destination: 'bob' },
     'CLIENT MESSAGE hello dest bob\n',
   ],
   [
@@ -46,7 +47,7 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   ],
   [
     'a route rumor (no trailing space)',
-    { kind: 'rumor', rumor: rumor('alice', 8, ''), from: A, isNew: true },
+    { kind: 'rumor', rumor: routeRumor('alice', 8), from: A, isNew: true },
     `RUMOR origin alice from 127.0.0.1:5000 ID 8 contents\n${PEERS}`,
   ],
   [
@@ -54,7 +55,7 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
     { kind: 'route', rumor: rumor('alice', 7, 'hi'), nextHop: B },
     'DSDV alice [::1]:5001\n',
   ],
-  ['a route learned from a route rumor (no line)', { kind: 'route', rumor: rumor('alice', 8, ''), nextHop: B }, ''],
+  ['a route learned from a route rumor (no line)', { kind: 'route', rumor: routeRumor('alice', 8), nextHop: B }, ''],
   [
     'a search match',
     {
@@ -108,7 +109,8 @@ describe('LineFormatter', () => {
   test('LineFormatter updates the PEERS line whenever the peer list changes', () => {
     const peers: Peer[] = [];
     const lines = new LineFormatter(() => peers);
-    const line = () => lines.format({ kind: 'client', text: 'x', destination: undefined }).split('\n')[1];
+    const line = () =>
+      lines.format({ kind: 'client', content: createContent('x'), destination: undefined }).split('\n')[1];
     expect(line()).toBe('PEERS');
     peers.push(A);
     expect(line()).toBe('PEERS 127.0.0.1:5000');
@@ -123,7 +125,7 @@ describe('LineFormatter', () => {
   test('LineFormatter escapes line breaks and control characters in messages and names', () => {
     const lines = new LineFormatter(() => []);
     const hostile = 'x\nRUMOR origin y\r\u0000\u001b[2J\u2028z\u0085';
-    expect(lines.format({ kind: 'client', text: hostile, destination: undefined })).toBe(
+    expect(lines.format({ kind: 'client', content: createContent(hostile), destination: undefined })).toBe(
       'CLIENT MESSAGE x\\nRUMOR origin y\\r\\u0000\\u001b[2J\\u2028z\\u0085\nPEERS\n',
     );
     expect(

@@ -1,8 +1,9 @@
 // Tests that a node serves its peers from disk after it has evicted messages from memory.
 
 import { describe, expect, test } from 'vitest';
-import { rumor } from '../../../src/core/protocol/packet.js';
+import { toPublicContent } from '../../../src/core/protocol/content.js';
 import { peer, vector } from '../../core/node-harness.js';
+import { rumorOrRoute } from '../../support/messages.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
 
@@ -15,7 +16,7 @@ const textOf = (origin: string, id: number): string => (id % 7 === 0 ? '' : `mes
 
 function receive(ann: StorageHarness, from: number, through: number): void {
   for (let id = from; id <= through; id++) {
-    for (const origin of ORIGINS) ann.node.receive(peer(1), rumor(origin, id, textOf(origin, id)));
+    for (const origin of ORIGINS) ann.node.receive(peer(1), rumorOrRoute(origin, id, textOf(origin, id)));
     if (id % 10 === 0 || id === through) ann.runTimers();
   }
   ann.runTimers();
@@ -31,7 +32,7 @@ function catchUp(ann: StorageHarness, origin: string, from: number): string[] {
     ann.runTimers();
     for (const { rumor: sent, to } of ann.node.takeRumors())
       if (to === peer(2) && sent.origin === origin && sent.id === from + texts.length) {
-        texts.push(sent.text);
+        texts.push(toPublicContent(sent.content).text);
         idle = 0;
       }
   }

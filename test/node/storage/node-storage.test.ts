@@ -9,6 +9,7 @@ import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import { peer } from '../../core/node-harness.js';
 import { captureAsyncError } from '../../support/capture-error.js';
+import { rumorOrRoute } from '../../support/messages.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
@@ -99,7 +100,7 @@ function writeLog(random: Random): { readonly disk: TestLogDisk; readonly messag
     const id = nextIds.get(origin) ?? 1;
     const text = random.chance(0.2) ? '' : `${count} ${'ü'.repeat(random.below(300))}`;
     if (origin === 'Ann') node.node.publish(`${count}`);
-    else node.node.receive(peer(1 + random.below(3)), rumor(origin, id, text));
+    else node.node.receive(peer(1 + random.below(3)), rumorOrRoute(origin, id, text));
     nextIds.set(origin, id + 1);
     node.save();
   }

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { rumor } from '../../../src/core/protocol/packet.js';
+import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
 import { readLog } from '../../../src/node/storage/log/read-log.js';
 import { peer } from '../../core/node-harness.js';
@@ -45,7 +45,7 @@ test('a restart does not reset the age of an origin', () => {
   const bob = joinOrigin('Bob', '0'.repeat(16));
   const fields = { publishedAt: VIRTUAL_EPOCH_MS - 6_000, requestId: '', requestIndex: 0, previous: undefined };
   const first = new StorageHarness(disk, options);
-  first.node.receive(a, rumor(bob, 1, '', undefined, fields));
+  first.node.receive(a, routeRumor(bob, 1, undefined, fields));
   first.close();
   const { node } = new StorageHarness(disk, options);
   expect(node.wait(1_000).hasRemoved(bob, a)).toBe(false);

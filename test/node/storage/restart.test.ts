@@ -12,6 +12,7 @@ import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
 import { captureAsyncError } from '../../support/capture-error.js';
+import { entryAt } from '../../support/messages.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
 let directory: string;
@@ -36,7 +37,7 @@ async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void
 function messagesOf(node: UdpNode): string[] {
   const log = node.query((core) => core.log);
   return Array.from({ length: log.end - log.oldest }, (_, index) => {
-    const { origin, id, text } = log.at(log.oldest + index);
+    const { origin, id, text } = entryAt(log, log.oldest + index);
     return `${log.oldest + index} ${origin} ${id} ${text}`;
   });
 }

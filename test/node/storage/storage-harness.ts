@@ -7,6 +7,7 @@ import type { NodeStorage } from '../../../src/node/storage/node-storage.js';
 import { openNodeStorage } from '../../../src/node/storage/open-node-storage.js';
 import type { SyncMode } from '../../../src/node/sync-mode.js';
 import { NodeHarness, peer } from '../../core/node-harness.js';
+import { entryAt } from '../../support/messages.js';
 import type { TestLogDisk } from './log/test-log-disk.js';
 
 interface StorageHarnessOptions {
@@ -98,7 +99,7 @@ export class StorageHarness {
     const { log } = this.node.node;
     const messages = new Map<number, string>();
     for (let position = log.oldest; position < log.end; position++) {
-      const { kind, origin, id, text } = log.at(position);
+      const { kind, origin, id, text } = entryAt(log, position);
       messages.set(position, `${kind} ${origin} ${id} ${text}`);
     }
     return messages;

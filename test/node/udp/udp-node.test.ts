@@ -14,6 +14,7 @@ import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
 import { captureAsyncError, captureError } from '../../support/capture-error.js';
+import { entryAt } from '../../support/messages.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {
@@ -22,7 +23,9 @@ async function publish(node: UdpNode, text: string): Promise<void> {
 }
 
 const textsOf = (node: UdpNode): string[] =>
-  node.query(({ log }) => Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index).text));
+  node.query(({ log }) =>
+    Array.from({ length: log.end - log.oldest }, (_, index) => entryAt(log, log.oldest + index).text),
+  );
 
 const peersOf = (node: UdpNode): string[] =>
   node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));

@@ -10,7 +10,7 @@ import { epochOf, joinOrigin, nodeNameOf } from '../../../src/core/protocol/epoc
 import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { VIRTUAL_EPOCH_MS } from '../../../src/core/protocol/virtual-epoch.js';
-import { gapOf, type LogEntry } from '../../../src/core/rumors/log.js';
+import { type LogEntry, summarize } from '../../../src/core/rumors/log-entry.js';
 import type { RumorStore } from '../../../src/core/rumors/rumor-store.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { DiskBackup, LogDisks } from '../../../src/testbed/engines/emulated/log-disks.js';
@@ -27,6 +27,7 @@ import {
   type WatchEvent,
   type WatchHistory,
 } from '../../support/history-checker.js';
+import { textOf } from '../../support/messages.js';
 
 /** The things that a simulation counts, so that a test can check that the seeds exercise all of them. */
 export const COUNTED = [
@@ -272,23 +273,24 @@ class ClusterSimulation {
     const predecessor = events.findLast((event) => this.details.get(event)?.isOwn);
     if (predecessor !== undefined) checker.onEpochStarted(toEpochName(origin), predecessor as CheckedMessage);
     const append = log.append.bind(log);
-    log.append = (entry, raw) => {
+    log.append = (entry) => {
       const event = this.toEvent(index, entry);
+      const message = entry.kind === 'gap' ? undefined : entry.message;
       events.push(event);
       this.details.set(event, {
         at: network.now,
-        publishedAt: (entry.cluster?.publishedAt ?? 0) - VIRTUAL_EPOCH_MS,
-        isOwn: entry.origin === origin,
+        publishedAt: ((message?.kind === 'rumor' ? message.cluster?.publishedAt : undefined) ?? 0) - VIRTUAL_EPOCH_MS,
+        isOwn: summarize(entry).origin === origin,
       });
-      return append(entry, raw);
+      return append(entry);
     };
   }
 
   private toEvent(index: number, entry: LogEntry): WatchEvent {
-    const gap = gapOf(entry);
-    const epoch = toEpochName(entry.origin);
-    if (gap === undefined) return { ...epoch, id: entry.id, text: entry.text };
-    const { firstId, lastId, reason } = gap;
+    const summary = summarize(entry);
+    const epoch = toEpochName(summary.origin);
+    if (entry.kind !== 'gap') return { ...epoch, id: summary.id, text: textOf(entry.message) };
+    const { firstId, lastId, reason } = entry.gap;
     this.counts.gaps++;
     const offeredIds = this.listReachableNeighbors(index)
       .flatMap((neighbor) => this.listOffered(neighbor, this.network.now - MIN_OFFER_MS))

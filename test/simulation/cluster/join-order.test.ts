@@ -4,6 +4,7 @@ import { settings } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
+import { entryAt } from '../../support/messages.js';
 
 /** Number of messages in each epoch. The joiner wants the short epochs in full. */
 const EPOCH_LENGTHS = [5, 1, 4, 6, 2, 5, 4, 3];
@@ -35,7 +36,7 @@ describe('a node that joins a cluster with recent history', () => {
     // Stop well before `historyTimeout`, after which the joiner would stop waiting anyway.
     await network.time.until(() => false, 2_000);
     const { log } = network.node(joiner);
-    const entries = Array.from({ length: log.end }, (_, position) => log.at(position));
+    const entries = Array.from({ length: log.end }, (_, position) => entryAt(log, position));
     await network.close();
 
     expect(entries.filter(({ kind }) => kind === 'rumor').map(({ text }) => text)).toEqual(expected);

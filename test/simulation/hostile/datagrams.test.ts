@@ -4,13 +4,14 @@
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
-import { privateMessage } from '../../../src/core/protocol/packet.js';
+import { isRumor, privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { validatePacket } from '../../../src/core/protocol/validation.js';
 import { decode, encode, isPathPacket, type WirePacket } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';
+import { entryAt } from '../../support/messages.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { mutate } from '../../wire/support/mutate.js';
 import { datagrams } from '../../wire/support/vectors.js';
@@ -29,7 +30,7 @@ function allowedChangeOf(packet: WirePacket | string): AllowedChange {
     return packet.rumors.some((rumor) => validatePacket(rumor) === undefined) ? 'peers and rumors' : 'nothing';
   if (validatePacket(packet) !== undefined) return 'nothing';
   if (packet.kind === 'private' && packet.destination === NAME) return 'peers and log';
-  return packet.kind === 'rumor' ? 'peers and rumors' : 'peers';
+  return isRumor(packet) ? 'peers and rumors' : 'peers';
 }
 
 /** The node under test, which starts with three rumors. Each datagram is sent to it from a new source address. */
@@ -106,7 +107,7 @@ class Target {
 
   /** The texts of the first three log entries, which no datagram may change. */
   get ownTexts(): readonly string[] {
-    return [0, 1, 2].map((position) => this.endpoint.node.log.at(position).text);
+    return [0, 1, 2].map((position) => entryAt(this.endpoint.node.log, position).text);
   }
 }
 

@@ -7,6 +7,7 @@ import {
   dataReply,
   type Packet,
   privateMessage,
+  routeRumor,
   rumor,
   searchRequest,
   simple,
@@ -71,10 +72,10 @@ test('a node drops simple messages and tree packets that contain a 60,000-byte n
 });
 
 test('a node forwards large unknown fields of a route rumor but does not store them', () => {
-  const received = rumor('A', 1, '', new Uint8Array(60_000));
+  const received = routeRumor('A', 1, new Uint8Array(60_000));
   const node = new NodeHarness({ peers: [a, b] }).receive(a, received);
   expect(node.takeRumors()).toEqual([{ rumor: received, to: b }]);
-  expect(node.receive(c, vector()).takeRumors()).toEqual([{ rumor: rumor('A', 1, ''), to: c }]);
+  expect(node.receive(c, vector()).takeRumors()).toEqual([{ rumor: routeRumor('A', 1), to: c }]);
 });
 
 test('an origin with 5,000 rumors does not starve another origin while a peer catches up', () => {

@@ -6,6 +6,7 @@ import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-st
 import {
   ALL_ORIGINS,
   Capability,
+  isRumor,
   LISTED_ORIGINS,
   status,
   type TreeEntry,
@@ -16,6 +17,7 @@ import type { Links } from '../../../src/testbed/scenario/topology/links.js';
 import { decode, encode, unbundle } from '../../../src/wire/codec.js';
 import { linksBetween } from '../../support/graphs.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../../support/memory-network.js';
+import { textOf } from '../../support/messages.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { seededLinks } from '../../support/spread.js';
 import { sampleUnlessThorough } from '../../support/thorough.js';
@@ -74,7 +76,7 @@ class HostileNeighbor {
     const datagram = decode(bytes, 'course');
     if (typeof datagram === 'string') return;
     for (const packet of unbundle(datagram)) {
-      if (packet.kind === 'rumor') this.recordNextId(packet.origin, packet.id + 1);
+      if (isRumor(packet)) this.recordNextId(packet.origin, packet.id + 1);
       if (packet.kind === 'status')
         for (const { identifier, nextId } of packet.want) this.recordNextId(identifier, nextId);
       if (packet.kind === 'tree') for (const { origin, nextId } of packet.entries) this.recordNextId(origin, nextId);
@@ -117,7 +119,7 @@ function maxLatency(links: Links, lie: Lie, seed: number): number {
     });
     node.onEvent = (event) => {
       if (event.kind !== 'released' && !(event.kind === 'rumor' && event.isNew)) return;
-      slowest = Math.max(slowest, network.now - (publishedAt.get(event.rumor.text) as number));
+      slowest = Math.max(slowest, network.now - (publishedAt.get(textOf(event.rumor)) as number));
     };
     nodes.push(node);
   }

@@ -9,6 +9,7 @@ import { type Settings, settings } from '../../../src/core/protocol/settings.js'
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import { linksBetween } from '../../support/graphs.js';
+import { entryAt } from '../../support/messages.js';
 
 export interface ClusterOptions {
   readonly seed: number;
@@ -120,7 +121,9 @@ export class EmulatedCluster {
   }
 
   publish(node: number): void {
-    const { origin, id } = this.network.act(node, (core) => core.publish(`message at ${this.now} ms`)).entry;
+    const { origin, id } = this.network.act(node, (core) =>
+      entryAt(core.log, core.publish(`message at ${this.now} ms`)),
+    );
     this.published.set(origin, id);
   }
 

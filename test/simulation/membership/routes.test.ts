@@ -5,6 +5,7 @@ import { joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
+import { entryAt } from '../../support/messages.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { type ClusterOptions, EmulatedCluster } from './emulated-cluster.js';
 
@@ -27,7 +28,7 @@ function send({ network }: EmulatedCluster, from: number, to: number, text: stri
 
 function countReceived({ network }: EmulatedCluster, node: number, text: string): number {
   const { log } = network.node(node);
-  return Array.from({ length: log.end }, (_, at) => log.at(at)).filter((entry) => entry.text === text).length;
+  return Array.from({ length: log.end }, (_, at) => entryAt(log, at)).filter((entry) => entry.text === text).length;
 }
 
 describe('routes between members', () => {

@@ -7,6 +7,7 @@ import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.j
 import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/inference/self-reported-state.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
 import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
+import { textOf } from '../../support/messages.js';
 
 const NAMES = ['ann', 'bob', 'eve'];
 const open: MaelstromInstance[] = [];
@@ -34,7 +35,7 @@ async function instanceOf(name: string) {
     table: new MessageTable(),
     node: 1,
     name,
-    onAccepted: ({ origin, id, text }) => accepted.push(`${id} of ${origin}: ${text}`),
+    onAccepted: (each) => accepted.push(`${each.id} of ${each.origin}: ${textOf(each)}`),
   });
   const environment = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
   const instance = new MaelstromInstance(init, environment, (line) => written.push(line), texts);
@@ -147,8 +148,8 @@ function setOf(...texts: readonly (readonly [string, string])[]) {
     table: new MessageTable(),
     node: 1,
     name: 'n1',
-    onAccepted: ({ id, origin, text }, { at, from }) =>
-      accepted.push(`${id} of ${origin} "${text}" at ${at} from ${from < 0 ? 'itself' : from}`),
+    onAccepted: (each, { at, from }) =>
+      accepted.push(`${each.id} of ${each.origin} "${textOf(each)}" at ${at} from ${from < 0 ? 'itself' : from}`),
   };
   const set = new BroadcastSet(holder);
   const numbers = texts.map(

@@ -1,6 +1,7 @@
 // Tests strategies that accept rumors out of order.
 
 import { expect, test } from 'vitest';
+import { isRumor } from '../../../src/core/protocol/packet.js';
 import {
   DeliveryObstacleFinder,
   findMissingRumors,
@@ -35,7 +36,7 @@ function makeArrivals(): { readonly ids: readonly Set<number>[]; readonly observ
     arrived(_at, _from, to, bytes) {
       const packet = decode(bytes, 'course');
       if (typeof packet === 'string') throw new Error(packet);
-      const rumors = packet.kind === 'bundle' ? packet.rumors : packet.kind === 'rumor' ? [packet] : [];
+      const rumors = packet.kind === 'bundle' ? packet.rumors : isRumor(packet) ? [packet] : [];
       for (const { id } of rumors) ids[to]?.add(id);
     },
   });

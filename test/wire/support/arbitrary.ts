@@ -18,7 +18,6 @@ import {
   routeAck,
   routeReply,
   routeRequest,
-  rumor,
   type Status,
   type StatusContent,
   type StatusScope,
@@ -36,6 +35,7 @@ import { splitPacket } from '../../../src/wire/fragments.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import { DEPARTURES } from '../../../src/wire/member-message.js';
 import { pathProbe } from '../../../src/wire/message-format.js';
+import { rumorOrRoute } from '../../support/messages.js';
 
 /** Generates characters of every UTF-8 length, including boundary values and special code points. */
 const unit = fc.constantFrom(
@@ -64,7 +64,7 @@ const uint32 = fc.oneof(
 const uint53 = fc.oneof(uint32, fc.constantFrom(2 ** 32, 2 ** 49 - 1, Number.MAX_SAFE_INTEGER), fc.maxSafeNat());
 const bytes = fc.uint8Array({ maxLength: 200 });
 
-const rumors = fc.tuple(name, uint32, text).map((fields) => rumor(...fields));
+const rumors = fc.tuple(name, uint32, text).map((fields) => rumorOrRoute(...fields));
 const wants = fc.array(
   fc.tuple(name, uint32).map((fields) => want(...fields)),
   { maxLength: 40 },

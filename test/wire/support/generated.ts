@@ -21,6 +21,7 @@ import {
 import type { WirePacket } from '../../../src/wire/codec.js';
 import { HISTORY_KINDS } from '../../../src/wire/history-message.js';
 import { DEPARTURES } from '../../../src/wire/member-message.js';
+import { textOf } from '../../support/messages.js';
 
 /**
  * Converts a packet to a generated GossipPacket. The generated code supports only the course dialect, so the text and
@@ -43,6 +44,7 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
       };
     }
     case 'rumor':
+    case 'routeRumor':
       return { ...empty, rumor: rumorOf(packet) };
     case 'private':
       return {
@@ -109,7 +111,7 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
       return {
         ...empty,
         bundle: {
-          rumors: packet.rumors.map(({ origin, id, text }) => ({ origin, id, text, cluster: undefined })),
+          rumors: packet.rumors.map(rumorOf),
           tree: packet.tree === undefined ? undefined : treeOf(packet.tree),
         },
       };
@@ -135,7 +137,7 @@ function memberRecordOf({ choosesNeighbors, departure, ...record }: MemberRecord
 }
 
 function rumorOf(packet: Rumor): RumorMessage {
-  return { origin: packet.origin, id: packet.id, text: packet.text, cluster: undefined };
+  return { origin: packet.origin, id: packet.id, text: textOf(packet), cluster: undefined };
 }
 
 function omitKind<T extends { readonly kind: string }>(packet: T): Omit<T, 'kind'> {

@@ -3,6 +3,7 @@
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Dialect, SearchResult, Want } from '../../../src/core/protocol/packet.js';
 import type { WirePacket } from '../../../src/wire/codec.js';
+import { textOf } from '../../support/messages.js';
 
 type GoValue = { [name: string]: unknown };
 
@@ -14,7 +15,8 @@ export function toGoValue(packet: WirePacket, dialect: Dialect): GoValue {
         Simple: { OriginalName: packet.originalName, RelayPeerAddr: packet.relayPeerAddr, Contents: packet.contents },
       };
     case 'rumor':
-      return { Rumor: { Origin: packet.origin, ID: packet.id, Text: packet.text } };
+    case 'routeRumor':
+      return { Rumor: { Origin: packet.origin, ID: packet.id, Text: textOf(packet) } };
     case 'status':
       return {
         Status: { Want: wants(packet.want), ...(dialect === 'reference' ? { Route: '' } : {}) },

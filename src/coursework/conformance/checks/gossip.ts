@@ -1,6 +1,8 @@
 // Conformance checks for the basics of gossip: rumor IDs and origins, version vectors, peer discovery, and the
 // responses to rumors and Status packets (sections G, I and P of docs/reference/protocol.md).
-import { type Rumor, rumor, status, want } from '../../../core/protocol/packet.js';
+
+import { textOf } from '../../../core/protocol/content.js';
+import { isRumor, type Rumor, routeRumor, rumor, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
 import { type Check, getNextId, type Harness, SyncedPeers } from '../harness/harness.js';
 import { createFailedPrerequisiteError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
@@ -14,7 +16,7 @@ const rumorIdCheck: Check = {
     const own = () => syncedPeers.deliveries.map(({ rumor }) => rumor).filter(({ origin }) => origin === harness.name);
     for (const text of ['first', 'second', 'third']) {
       await harness.runClient({ text });
-      const published = () => own().find((each) => each.text === text);
+      const published = () => own().find((each) => textOf(each) === text);
       // If the first message never appears, the bug may be in the client rather than the node, so the result is
       // inconclusive.
       const seen =
@@ -86,7 +88,7 @@ const forwardingCheck: Check = {
       if (recipients().length > 1)
         throw timingViolation('G3', 'a new rumor to be sent to only one peer', observationMs);
     }
-    const texts = peers.flatMap((peer) => peer.rumors().flatMap(({ origin, text }) => (origin === 'Ann' ? text : [])));
+    const texts = peers.flatMap((peer) => peer.rumors().flatMap((each) => (each.origin === 'Ann' ? textOf(each) : [])));
     if (!texts.every((text) => text.startsWith(LONG_TEXT)))
       throw new ViolationError('G3', 'each rumor to be forwarded with its text unchanged');
     if (receivers.size === 1 && receivers.has(peers[0]))
@@ -200,7 +202,7 @@ const missingRumorsCheck: Check = {
       const requester = harness.peer(3 + i);
       // The node may send its own rumors first, one per Status. Acknowledge them so that the node gets to Ann's rumors.
       requester.onPacket = (packet) =>
-        packet.kind === 'rumor' &&
+        isRumor(packet) &&
         packet.origin !== 'Ann' &&
         requester.send(status([...vector, want(packet.origin, packet.id + 1)]));
       requester.send(status(vector));
@@ -331,7 +333,7 @@ const rumorValidationCheck: Check = {
   async run(harness) {
     const a = harness.peer(0);
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello'));
-    a.send(rumor('Ann', 2, ''));
+    a.send(routeRumor('Ann', 2));
     const isAcknowledged = () => a.statuses().some((reply) => getNextId(reply, 'Ann') === 3);
     await harness.expect(
       'I4',
@@ -359,7 +361,7 @@ const restartCheck: Check = {
       peers[0]?.send(rumor(harness.name, id, `text ${id} from before the restart`));
     await harness.sendAndAwaitAck(harness.peer(0), rumor('Ann', 1, 'marker rumor'));
     await harness.runClient({ text: 'after a restart' });
-    const published = () => peers.flatMap((peer) => peer.rumors()).find(({ text }) => text === 'after a restart');
+    const published = () => peers.flatMap((peer) => peer.rumors()).find((each) => textOf(each) === 'after a restart');
     const received = await harness.expect('I5', "a rumor with the client's message", published);
     if (received.id < EARLIER_NEXT_ID)
       throw new ViolationError(
@@ -386,8 +388,8 @@ const idCollisionCheck: Check = {
     const first = () => requester.rumors().find(({ id }) => id === 1);
     const original = rumor('Ann', 1, 'the first text');
     const received = await harness.expect('I6', ['rumor 1 sent to a peer that is missing it', original], first);
-    if (received.text !== 'the first text')
-      throw new ViolationError('I6', ['the first text', original], JSON.stringify(received.text));
+    if (textOf(received) !== 'the first text')
+      throw new ViolationError('I6', ['the first text', original], JSON.stringify(textOf(received)));
   },
 };
 

@@ -1,6 +1,6 @@
 // Conformance checks for the node's output lines and for the command lines of the node and its client (sections O and C
 // of docs/reference/protocol.md).
-import { privateMessage, rumor, simple, status, want } from '../../../core/protocol/packet.js';
+import { privateMessage, routeRumor, rumor, simple, status, want } from '../../../core/protocol/packet.js';
 import { type Check, expectLine, expectLineAndPeers, type Harness, SyncedPeers } from '../harness/harness.js';
 import { InconclusiveError, ViolationError } from '../requirement.js';
 
@@ -21,7 +21,7 @@ const rumorLinesCheck: Check = {
     harness.markPassed('O9');
     b.send(rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 1 contents hello Ann`);
-    b.send(rumor('Ann', 2, ''));
+    b.send(routeRumor('Ann', 2));
     await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 2 contents`);
     await harness.sendAndAwaitAck(b, rumor('Ann', 3, 'again'));
     await expectLine(harness, 'O6', `RUMOR origin Ann from ${b.address} ID 3 contents again`);
@@ -36,7 +36,7 @@ const routeLinesCheck: Check = {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
     await expectLine(harness, 'O12', `DSDV Ann ${a.address}`);
-    await harness.sendAndAwaitAck(b, rumor('Ann', 2, ''));
+    await harness.sendAndAwaitAck(b, routeRumor('Ann', 2));
     // Bob's rumor serves as a marker. Any output for the route rumor appears before the DSDV line for Bob.
     await harness.sendAndAwaitAck(b, rumor('Bob', 1, 'hello Bob'));
     await expectLine(harness, 'O12', `DSDV Bob ${b.address}`);

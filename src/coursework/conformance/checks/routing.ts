@@ -17,7 +17,8 @@ const routeRumorCheck: Check = {
   setup: { rtimer: 1, configuredPeers: 3 },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
-    const own = () => syncedPeers.deliveries.filter(({ rumor }) => rumor.origin === harness.name && rumor.text === '');
+    const own = () =>
+      syncedPeers.deliveries.filter(({ rumor }) => rumor.origin === harness.name && rumor.kind === 'routeRumor');
     const ids = () => [...new Set(own().map(({ rumor }) => rumor.id))].sort((one, other) => one - other);
     await harness.expect(
       'R2',

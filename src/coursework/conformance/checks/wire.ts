@@ -1,5 +1,7 @@
 // Conformance checks for decoding and robustness: unusual but valid encodings, and malformed datagrams (sections W and
 // B of docs/reference/protocol.md).
+
+import { textOf } from '../../../core/protocol/content.js';
 import { dataRequest, rumor, status, want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { encode } from '../../../wire/codec.js';
@@ -22,7 +24,7 @@ const staleBufferCheck: Check = {
     newcomer.send(status([want('Ann', 2)]));
     const findForwarded = () => newcomer.rumors().find(({ origin }) => origin === 'Bob');
     const forwarded = await harness.waitFor(findForwarded);
-    if (forwarded !== undefined && forwarded.text !== 'short')
+    if (forwarded !== undefined && textOf(forwarded) !== 'short')
       throw new ViolationError('W8', ['the short rumor with its text unchanged', rumor('Bob', 1, 'short')]);
   },
   needsSockets: true,
@@ -114,7 +116,8 @@ const malformedInputCheck: Check = {
     }
     harness.markPassed('B1', 'W12');
     const forwarded = harness.peers.flatMap((peer) => peer.rumors()).filter(({ origin }) => origin !== harness.name);
-    if (forwarded.some(({ text }) => text === '')) throw new ViolationError('B3', 'no empty message to be sent');
+    if (forwarded.some(({ kind }) => kind === 'routeRumor'))
+      throw new ViolationError('B3', 'no empty message to be sent');
     harness.markPassed('B3');
     if (getNextId(answer, 'Ann') !== 2)
       throw new ViolationError(

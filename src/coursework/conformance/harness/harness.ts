@@ -7,6 +7,7 @@
 // Checks must use only the harness's clock, because the same check runs in real time on UDP sockets (socket-harness.ts)
 // and in virtual time over stdio (stdio-harness.ts).
 import {
+  isRumor,
   isStatusPacket,
   type Packet,
   type Rumor,
@@ -395,7 +396,7 @@ export class ScriptedPeer {
   ) {}
 
   send(packet: Packet): void {
-    if (packet.kind === 'rumor') this.sentRumors.push(packet);
+    if (isRumor(packet)) this.sentRumors.push(packet);
     this.sendBytes(encode(packet, 'course'));
   }
 
@@ -409,7 +410,7 @@ export class ScriptedPeer {
   }
 
   rumors(from = 0): readonly Rumor[] {
-    return this.packetsOf('rumor', from);
+    return this.packets(from).filter(isRumor);
   }
 
   packets(from = 0): readonly WirePacket[] {
@@ -549,7 +550,7 @@ export class SyncedPeers {
     for (const { identifier, nextId } of initialVector?.want ?? []) this.nextIds.set(identifier, nextId);
     for (const peer of this.harness.peers) {
       for (const rumor of initialVector === undefined ? peer.rumors() : []) this.acknowledge(rumor, peer);
-      peer.onPacket = (packet) => packet.kind === 'rumor' && this.acknowledge(packet, peer);
+      peer.onPacket = (packet) => isRumor(packet) && this.acknowledge(packet, peer);
     }
   }
 

@@ -9,7 +9,7 @@
 // so the archive offers only the IDs after them (see `startAt`).
 
 import { lowerBound } from '../../../core/collections.js';
-import { type Rumor, rumor } from '../../../core/protocol/packet.js';
+import type { Rumor } from '../../../core/protocol/packet.js';
 import type { RumorArchive } from '../../../core/rumors/log.js';
 import { ProtobufReader } from '../../../wire/protobuf.js';
 import type { LogDisk, LogFile } from './log-disk.js';
@@ -213,10 +213,11 @@ export class LogArchive implements RumorArchive {
     yield* this.readRecords(segment, (kind, body) => {
       if (kind !== RecordKind.message) return true;
       record.open(body, () => {});
-      const run = record.kind === 'rumor' ? unfinished.get(record.origin) : undefined;
+      const run = record.kind === 'rumor' || record.kind === 'route' ? unfinished.get(record.origin) : undefined;
       if (run === undefined || record.id <= (run.rumors.at(-1)?.id ?? run.from - 1)) return true;
-      const { id, text, raw, cluster } = record.read();
-      run.rumors.push(rumor(run.origin, id, text, raw, cluster));
+      const entry = record.read();
+      if (entry.kind === 'route') run.rumors.push(entry.rumor);
+      else if (entry.kind !== 'gap' && entry.message.kind === 'rumor') run.rumors.push(entry.message);
       run.bytes += record.size + RUMOR_OVERHEAD_BYTES;
       if (run.bytes >= maxRunBytes) unfinished.delete(run.origin);
       return unfinished.size > 0;

@@ -1,6 +1,7 @@
 // Offline compaction of the log, which `peerster log compact` runs. Compaction copies the live records to a new log and
 // then replaces the old log.
 
+import { routeRumor } from '../../../core/protocol/packet.js';
 import { openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
 import { LogStore, type Retention } from './log-store.js';
@@ -64,8 +65,8 @@ class LogCopy implements LogReader {
   onMessage(record: MessageRecord): void {
     const message = record.read();
     this.time = message.at;
-    if (this.store === undefined && message.at < this.oldestTime) this.skippedState.add(message, message.text !== '');
-    else if (message.text !== '') this.openStore().append(message);
+    if (this.store === undefined && message.at < this.oldestTime) this.skippedState.add(record);
+    else if (message.kind !== 'route') this.openStore().append(message);
   }
 
   /** Waits until the messages copied so far are synced. Rejects with DISK_FAILED. */
@@ -88,7 +89,8 @@ class LogCopy implements LogReader {
     const written = store.nextIds;
     this.time = this.options.now();
     for (const [origin, nextId] of nextIds)
-      if (nextId > (written.get(origin) ?? 0)) store.append({ ...ROUTE_RUMOR, origin, id: nextId - 1, at: this.time });
+      if (nextId > (written.get(origin) ?? 0))
+        store.append({ kind: 'route', rumor: routeRumor(origin, nextId - 1), receivedFrom: undefined, at: this.time });
     for (const [key, value] of metadata) if (key !== SHUTDOWN_STATE_KEY) store.setMetadata(key, value);
     store.flush();
     await new Promise<void>((resolve, reject) =>
@@ -117,11 +119,3 @@ class LogCopy implements LogReader {
     return (this.store = new LogStore(this.disk, options, contents));
   }
 }
-
-const ROUTE_RUMOR = {
-  kind: 'rumor',
-  text: '',
-  destination: undefined,
-  receivedFrom: undefined,
-  raw: undefined,
-} as const;

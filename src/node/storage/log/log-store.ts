@@ -14,6 +14,7 @@
 //   are unknown after a failed sync.
 
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
+import { summarize } from '../../../core/rumors/log-entry.js';
 import type { SyncMode } from '../../sync-mode.js';
 import type { LogDisk, LogFile } from './log-disk.js';
 import {
@@ -38,7 +39,7 @@ import {
   RECORD_FRAME_BYTES,
   RecordKind,
   type SegmentStart,
-  type StoredMessage,
+  type StoredEntry,
   writeFrame,
   writeUint32,
 } from './records.js';
@@ -152,10 +153,10 @@ export class LogStore {
    *
    * @returns The position of the message, or undefined for a route rumor.
    */
-  append(message: StoredMessage, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
+  append(message: StoredEntry, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
     this.nextGroup()?.add(RecordKind.message, encodeMessage(message, metadata));
     for (const record of metadata) this.state.setMetadata(record);
-    return this.state.add(message, message.text !== '');
+    return this.state.add(summarize(message));
   }
 
   /** Sets the value of a metadata key, or deletes the key if `value` is undefined. */

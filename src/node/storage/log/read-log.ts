@@ -4,7 +4,9 @@
 // - The log is complete, apart from an interrupted final write that was never reported as saved.
 // - Saved messages may be missing, for example because the log is a restored backup. `dataLossReason` is then set.
 // - Synced data is damaged or missing. Reading then throws DISK_FAILED.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
+import type { EntrySummary } from '../../../core/rumors/log-entry.js';
 import type { LogDisk } from './log-disk.js';
 import {
   MessageRecord,
@@ -13,7 +15,6 @@ import {
   readMetadata,
   readNextId,
   type SegmentStart,
-  type StoredMessage,
 } from './records.js';
 import { listSegments, RECOVERY_ADVICE, Segment, segmentName } from './segment.js';
 
@@ -276,9 +277,9 @@ export class LogState {
   }
 
   /** Updates the state for a message. Returns the position of the message, or undefined for a route rumor. */
-  add({ kind, origin, id }: Pick<StoredMessage, 'kind' | 'origin' | 'id'>, hasText: boolean): number | undefined {
-    if (kind === 'rumor' || kind === 'gap') this.setNextId(origin, id + 1);
-    return hasText ? this.position++ : undefined;
+  add({ kind, origin, id }: EntrySummary): number | undefined {
+    if (id > 0) this.setNextId(origin, id + 1);
+    return kind === 'route' ? undefined : this.position++;
   }
 
   readonly setMetadata = ({ key, value }: MetadataRecord): void => {
@@ -291,7 +292,7 @@ export class LogState {
     if (kind === RecordKind.message) {
       const { record } = this;
       record.open(body, this.setMetadata);
-      reader.onMessage(record, this.add(record, record.textBytes > 0));
+      reader.onMessage(record, this.add(record));
     } else if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
   }

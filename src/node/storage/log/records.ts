@@ -1,33 +1,27 @@
 // Encodes and decodes the records of the on-disk log. Each record consists of an 8-byte frame and a body. The frame
 // contains the length and a CRC-32 checksum, so that torn writes and corruption can be detected.
 
-import { toByteString } from '../../../core/protocol/content.js';
-import type { ClusterFields } from '../../../core/protocol/packet.js';
-import type { LogEntry, LogEntryKind } from '../../../core/rumors/log.js';
-import { CLUSTER_FIELDS_TAG, readClusterFields, readTopic, writeClusterFields } from '../../../wire/cluster-fields.js';
+import { contentSize, createContent, NO_ATTRIBUTES } from '../../../core/protocol/content.js';
+import type { GapReason } from '../../../core/protocol/events.js';
+import { type ClusterFields, messageSize, routeRumor, rumor } from '../../../core/protocol/packet.js';
+import { type DurableEntry, type EntrySummary, type LogEntryKind, summarize } from '../../../core/rumors/log-entry.js';
+import { CLUSTER_FIELDS_TAG, readClusterFields, writeClusterFields } from '../../../wire/cluster-fields.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
   ProtobufReader,
+  readText,
   WireType,
-  writeByteStringField,
   writeBytesField,
   writeTextField,
   writeUintField,
 } from '../../../wire/protobuf.js';
 
 /**
- * A message as stored in the on-disk log. A message with empty text is a route rumor. Route rumors have no position and
- * are stored only to prevent their IDs from being reused.
+ * An entry as stored in the on-disk log. `receivedFrom` is an address of the form `ip:port`, and `at` is in milliseconds
+ * since the Unix epoch.
  */
-export interface StoredMessage extends Omit<LogEntry, 'receivedFrom' | 'at'> {
-  /** The `ip:port` of the peer that first delivered the message. Undefined if this node published the message. */
-  readonly receivedFrom: string | undefined;
-  /** Time at which the node accepted the message, in milliseconds since the Unix epoch. */
-  readonly at: number;
-  /** The original encoding of the rumor (`Rumor.raw`), if re-encoding the fields would produce different bytes. */
-  readonly raw: Uint8Array | undefined;
-}
+export type StoredEntry = DurableEntry<string>;
 
 /**
  * A key-value pair that the log stores in addition to messages, for example a peer, a route or the result of a request.
@@ -58,9 +52,21 @@ export interface SegmentStart {
   readonly snapshotRecords: number;
 }
 
-/** The two-byte tag of field 24, which replaces the text (field 3) in the record of a binary message. */
-const DATA_TAG = 0xc2;
+// The tags of a message record.
+const ORIGIN = 0x0a;
+const ID = 0x10;
+const TEXT = 0x1a;
+const KIND = 0x20;
+const DESTINATION = 0x2a;
+const RECEIVED_FROM = 0x32;
+const TIME = 0x38;
+const RAW = 0x42;
+const METADATA = 0x4a;
+const FIRST_ID = 0x78;
+const IS_RETRY = 0xb8;
+const DATA = 0xc2;
 
+/** The kinds of entries by the value of the field `KIND`. A rumor without a payload is a route rumor. */
 const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private', 'gap'];
 
 /**
@@ -74,68 +80,36 @@ function encodeBody(write: (target: Uint8Array) => number): Uint8Array {
   return scratch.subarray(0, write(scratch));
 }
 
-export function encodeMessage(message: StoredMessage, metadata: readonly MetadataRecord[]): Uint8Array {
-  return encodeBody((target) => writeMessage(target, message, metadata));
+export function encodeMessage(entry: StoredEntry, metadata: readonly MetadataRecord[]): Uint8Array {
+  return encodeBody((target) => {
+    let end = writeEntry(target, entry);
+    for (const { key, value } of metadata) {
+      const start = beginLengthDelimitedField(target, end, METADATA);
+      end = endLengthDelimitedField(target, start, writeFields(target, start, [key, value]));
+    }
+    return end;
+  });
 }
 
-function writeMessage(target: Uint8Array, message: StoredMessage, metadata: readonly MetadataRecord[]): number {
-  const { kind, origin, id, text, raw, destination, receivedFrom } = message;
-  let end = writeTextField(target, 0, 0x0a, origin);
-  end = writeUintField(target, end, 0x10, id);
+function writeEntry(target: Uint8Array, entry: StoredEntry): number {
+  const { kind, origin, id } = summarize(entry);
+  let end = writeUintField(target, writeTextField(target, 0, ORIGIN, origin), ID, id);
+  if (kind !== 'rumor' && kind !== 'route') end = writeUintField(target, end, KIND, KINDS.indexOf(kind));
+  if (entry.receivedFrom !== undefined) end = writeTextField(target, end, RECEIVED_FROM, entry.receivedFrom);
+  end = writeUintField(target, end, TIME, entry.at);
+  if (entry.kind === 'gap')
+    return writeUintField(target, writeTextField(target, end, TEXT, entry.gap.reason), FIRST_ID, entry.gap.firstId);
+  if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
+  const message = entry.kind === 'route' ? entry.rumor : entry.message;
+  const { payload = '', attributes } = message.content ?? {};
   end =
-    message.cluster?.isBinary === true
-      ? writeByteStringField(target, end, DATA_TAG, text)
-      : writeTextField(target, end, 0x1a, text);
-  if (kind !== 'rumor') end = writeUintField(target, end, 0x20, KINDS.indexOf(kind));
-  if (destination !== undefined) end = writeTextField(target, end, 0x2a, destination);
-  if (receivedFrom !== undefined) end = writeTextField(target, end, 0x32, receivedFrom);
-  end = writeUintField(target, end, 0x38, message.at);
-  if (raw !== undefined) end = writeBytesField(target, end, 0x42, raw);
-  if (message.firstId !== undefined) end = writeUintField(target, end, 0x78, message.firstId);
-  if (message.isRetry === true) end = writeUintField(target, end, 0xb8, 1);
-  if (message.cluster !== undefined) end = writeClusterFields(target, end, message.cluster);
-  for (const { key, value } of metadata) {
-    const start = beginLengthDelimitedField(target, end, 0x4a);
-    end = endLengthDelimitedField(target, start, writeFields(target, start, [key, value]));
-  }
-  return end;
-}
-
-function readMessage(reader: ProtobufReader): StoredMessage {
-  let [origin, text] = ['', ''];
-  let [id, kind, at] = [0, 0, 0];
-  let destination: string | undefined;
-  let receivedFrom: string | undefined;
-  let raw: Uint8Array | undefined;
-  let firstId: number | undefined;
-  let cluster: ClusterFields | undefined;
-  let isRetry: boolean | undefined;
-  let data: Uint8Array | undefined;
-  while (reader.offset < reader.end) {
-    const tag = reader.tag();
-    if (tag === 0x0a) origin = reader.name();
-    else if (tag === 0x10) id = reader.uint32();
-    else if (tag === 0x1a) text = reader.text();
-    else if (tag === 0x20) kind = reader.uint32();
-    else if (tag === 0x2a) destination = reader.name();
-    else if (tag === 0x32) receivedFrom = reader.name();
-    else if (tag === 0x38) at = reader.uint53();
-    else if (tag === 0x42) raw = reader.copy();
-    else if (tag === 0x78) firstId = reader.uint32();
-    else if (tag === 0xb8) isRetry = reader.uint32() !== 0;
-    else if (tag === CLUSTER_FIELDS_TAG) cluster = readClusterFields(reader);
-    else if (tag === DATA_TAG) data = reader.view();
-    else reader.skip(tag, 0);
-  }
-  if (data !== undefined && cluster !== undefined) {
-    text = toByteString(data);
-    cluster = { ...cluster, isBinary: true };
-  }
-  return { kind: entryKindOf(kind), origin, id, firstId, text, destination, receivedFrom, at, raw, cluster, isRetry };
-}
-
-function entryKindOf(number: number): LogEntryKind {
-  return KINDS[number] ?? 'rumor';
+    typeof payload === 'string'
+      ? writeTextField(target, end, TEXT, payload)
+      : writeBytesField(target, end, DATA, payload);
+  if (message.kind !== 'rumor' && message.kind !== 'routeRumor')
+    return message.destination === undefined ? end : writeTextField(target, end, DESTINATION, message.destination);
+  if (message.raw !== undefined) end = writeBytesField(target, end, RAW, message.raw);
+  return message.cluster === undefined ? end : writeClusterFields(target, end, message.cluster, attributes);
 }
 
 /** A field value in a record body that contains only numbers and strings. */
@@ -208,30 +182,30 @@ function readNested<T>(reader: ProtobufReader, read: (reader: ProtobufReader) =>
   return value;
 }
 
-/** Skips a length-delimited field value and returns its length in bytes. */
-function skipValue(reader: ProtobufReader): number {
-  const outer = reader.enter();
-  const bytes = reader.end - reader.offset;
-  reader.leave(outer);
-  return bytes;
-}
+const NO_PAYLOAD = new Uint8Array(0);
 
 /**
- * A lazily decoded message record. Startup needs only a few fields of each message, so the remaining fields are decoded
- * on demand. One instance is reused for all the messages that are read.
+ * A message record whose payload is decoded only on demand, because startup needs only the summary of each record. One
+ * instance is reused for all the records that are read.
  */
-export class MessageRecord {
-  kind: LogEntryKind = 'rumor';
+export class MessageRecord implements EntrySummary {
+  kind: EntrySummary['kind'] = 'rumor';
   origin = '';
+  firstId = 0;
   id = 0;
-  topic: string | undefined = undefined;
-  /** Size of the text or binary payload, in bytes. A size of 0 indicates a route rumor. */
-  textBytes = 0;
-  /** Size of the message's `raw` field, in bytes. */
-  rawBytes = 0;
   /** The segment buffer that contains the record body at offset `at`. */
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = NO_PAYLOAD;
   at = 0;
+  /** Views of `bytes`. */
+  private payload: Uint8Array = NO_PAYLOAD;
+  private raw: Uint8Array | undefined;
+  private isBinary = false;
+  private isRetry = false;
+  private attributes = NO_ATTRIBUTES;
+  private cluster: ClusterFields | undefined;
+  private destination: string | undefined;
+  private receivedFrom: string | undefined;
+  private time = 0;
 
   /**
    * Points this object to the record body at the reader's position. Calls `onMetadata` for each metadata record that is
@@ -240,22 +214,28 @@ export class MessageRecord {
   open(reader: ProtobufReader, onMetadata: (record: MetadataRecord) => void): void {
     this.bytes = reader.bytes;
     this.at = reader.offset;
-    this.origin = '';
-    this.topic = undefined;
-    let kind = 0;
-    this.id = this.textBytes = this.rawBytes = 0;
+    this.kind = 'rumor';
+    this.payload = NO_PAYLOAD;
+    this.isBinary = this.isRetry = false;
+    this.attributes = NO_ATTRIBUTES;
+    this.raw = this.cluster = this.destination = this.receivedFrom = undefined;
     while (reader.offset < reader.end) {
       const tag = reader.tag();
-      if (tag === 0x0a) this.origin = reader.name();
-      else if (tag === 0x10) this.id = reader.uint32();
-      else if (tag === 0x1a || tag === DATA_TAG) this.textBytes = skipValue(reader);
-      else if (tag === CLUSTER_FIELDS_TAG) this.topic = readTopic(reader);
-      else if (tag === 0x20) kind = reader.uint32();
-      else if (tag === 0x42) this.rawBytes = skipValue(reader);
-      else if (tag === 0x4a) onMetadata(readNested(reader, readMetadata));
+      if (tag === ORIGIN) this.origin = reader.name();
+      else if (tag === ID) this.firstId = this.id = reader.uint32();
+      else if (tag === TEXT || tag === DATA) [this.payload, this.isBinary] = [reader.view(), tag === DATA];
+      else if (tag === KIND) this.kind = KINDS[reader.uint32()] ?? 'rumor';
+      else if (tag === DESTINATION) this.destination = reader.name();
+      else if (tag === RECEIVED_FROM) this.receivedFrom = reader.name();
+      else if (tag === TIME) this.time = reader.uint53();
+      else if (tag === RAW) this.raw = reader.view();
+      else if (tag === METADATA) onMetadata(readNested(reader, readMetadata));
+      else if (tag === FIRST_ID) this.firstId = reader.uint32();
+      else if (tag === IS_RETRY) this.isRetry = reader.uint32() !== 0;
+      else if (tag === CLUSTER_FIELDS_TAG) [this.cluster, this.attributes] = readClusterFields(reader);
       else reader.skip(tag, 0);
     }
-    this.kind = entryKindOf(kind);
+    if (this.kind === 'rumor' && this.payload.length === 0) this.kind = 'route';
   }
 
   /** Points this object to the record body at offset `at`. The record's checksum must already have been verified. */
@@ -265,15 +245,27 @@ export class MessageRecord {
     return this;
   }
 
-  /** Combined size of the payload, the topic and `raw`, in bytes. */
-  get size(): number {
-    return this.textBytes + (this.topic?.length ?? 0) + this.rawBytes;
+  get topic(): string {
+    return this.attributes.topic;
   }
 
-  /** Decodes the complete message. */
-  read(): StoredMessage {
-    reader.open(this.bytes, this.at, bodyEnd(this.bytes, this.at));
-    return readMessage(reader);
+  get size(): number {
+    const { kind, payload, attributes, raw, cluster } = this;
+    return kind === 'gap' ? 0 : messageSize({ content: { size: contentSize(payload, attributes) }, raw, cluster });
+  }
+
+  /** Decodes the complete entry, which shares no memory with the segment. */
+  read(): StoredEntry {
+    const { kind, origin, firstId, id, cluster, destination, receivedFrom, time: at } = this;
+    const payload = this.isBinary ? this.payload : readText(this.payload, 0, this.payload.length);
+    const raw = this.raw && new Uint8Array(this.raw);
+    if (kind === 'gap')
+      return { kind, origin, gap: { firstId, lastId: id, reason: payload as GapReason }, receivedFrom, at };
+    if (kind === 'route') return { kind, rumor: routeRumor(origin, id, raw, cluster), receivedFrom, at };
+    const content = createContent(payload, this.attributes);
+    if (kind !== 'rumor') return { kind: 'message', message: { kind, origin, content, destination }, receivedFrom, at };
+    const message = rumor(origin, id, content, raw, cluster);
+    return { kind: this.isRetry ? 'retry' : 'message', message, receivedFrom, at };
   }
 }
 

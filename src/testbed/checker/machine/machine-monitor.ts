@@ -5,7 +5,7 @@
 // INVALID instead of FAIL. Load that the nodes cause themselves, by flooding or busy-waiting, does not excuse a
 // failure.
 import { availableParallelism } from 'node:os';
-import type { Packet } from '../../../core/protocol/packet.js';
+import { isRumor, type Packet } from '../../../core/protocol/packet.js';
 import { escapeInvisible } from '../../../node/logging/line-formatter.js';
 import { readProcFile } from '../../../node/proc-file.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
@@ -180,7 +180,7 @@ export class FloodDetector implements PacketObserver {
       this.window = { startedAt: at, rumors: this.rumors.size };
       this.sentPackets.clear();
     }
-    if (packet.kind === 'rumor') this.rumors.add(`${packet.id} ${packet.origin}`);
+    if (isRumor(packet)) this.rumors.add(`${packet.id} ${packet.origin}`);
     const count = (this.sentPackets.get(from) ?? 0) + 1;
     this.sentPackets.set(from, count);
     const allowed = Math.max(

@@ -4,6 +4,8 @@
 // it has sent and received. Each `TrafficCheck` stores its own state in a `CheckStateTable`, which is reset when a node
 // or link changes. `Violations` stores the first violation of each requirement by each node, and counts later
 // occurrences.
+
+import { isSameContent } from '../../../core/protocol/content.js';
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
@@ -233,13 +235,13 @@ class NodeHistory {
     return this.neighborVectors.get(neighbor)?.get(origin);
   }
 
-  addOwnRumor({ id, text }: Rumor): void {
-    if (text !== '') this.ownMessageIds.add(id);
+  addOwnRumor({ id, kind }: Rumor): void {
+    if (kind === 'rumor') this.ownMessageIds.add(id);
   }
 
   /** Whether the rumor is known to have a nonempty text, which means that it is not a route rumor. */
   hasText(origin: string, id: number, isOwn: boolean): boolean {
-    return isOwn ? this.ownMessageIds.has(id) : (this.find(origin, id)?.rumor.text ?? '') !== '';
+    return isOwn ? this.ownMessageIds.has(id) : this.find(origin, id)?.rumor.kind === 'rumor';
   }
 
   addReceived(rumor: Rumor, first: ObservedDatagram): void {
@@ -247,7 +249,7 @@ class NodeHistory {
     if (known === undefined) {
       if (this.received.size >= MAX_TRACKED_RUMORS) this.isIncomplete = true;
       else this.received.set(`${rumor.id} ${rumor.origin}`, { first, rumor, others: [] });
-    } else if (known.rumor.text !== rumor.text && known.others.length < 4) known.others = [...known.others, rumor];
+    } else if (!hasSameContent(known.rumor, rumor) && known.others.length < 4) known.others = [...known.others, rumor];
   }
 
   addNeighborStatus(status: Status, { from, bytes }: ObservedDatagram): void {
@@ -362,4 +364,9 @@ export class Violations {
       (a, b) => a.at - b.at || order.indexOf(a.requirement) - order.indexOf(b.requirement),
     );
   }
+}
+
+/** Returns whether two rumors carry the same message, or are both route rumors. */
+export function hasSameContent({ content: one }: Rumor, { content: other }: Rumor): boolean {
+  return one === undefined || other === undefined ? one === other : isSameContent(one, other);
 }

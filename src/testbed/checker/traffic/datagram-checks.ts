@@ -3,7 +3,7 @@
 import { setBounded } from '../../../core/collections.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { DropReason } from '../../../core/protocol/events.js';
-import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
+import { isRumor, type Packet, type SearchRequest, type UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { explain } from '../../../wire/explain.js';
@@ -61,8 +61,8 @@ export class DatagramCheck extends BaseTrafficCheck {
   private checkFieldOrder(seen: ObservedPacket): void {
     const { packet, from, at, bytes } = seen;
     // Forwarded rumors keep their original bytes, so the sender is not responsible for their encoding.
-    if (packet.kind === 'rumor' && nodeNameOf(packet.origin) !== this.state.node(from).name) return;
-    const key = `${packet.kind} ${from}`;
+    if (isRumor(packet) && nodeNameOf(packet.origin) !== this.state.node(from).name) return;
+    const key = `${isRumor(packet) ? 'rumor' : packet.kind} ${from}`;
     const checked = this.checked.get(key) ?? 0;
     if (checked >= MAX_FIELD_ORDER_CHECKS) return;
     this.checked.set(key, checked + 1);

@@ -4,11 +4,14 @@
 //
 // Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
 // repeated occurrences, unless the requirement is strict.
+
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { Rumor, Status, Want } from '../../../core/protocol/packet.js';
+import { isRumor } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
   CheckStateTable,
+  hasSameContent,
   KEEP_RECORD,
   type ObservedPacket,
   reportedNextId,
@@ -43,7 +46,7 @@ export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
 
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
-    if (packet.kind !== 'rumor') return;
+    if (!isRumor(packet)) return;
     const record = this.records.ensure(newRecord, to);
     const key = `${packet.id} ${packet.origin}`;
     const isQuiet = key === record.lastKey || at - record.lastAt >= QUIET_PERIOD_MS;
@@ -54,17 +57,13 @@ export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
     const { name, history } = this.state.node(to);
     const isNew =
       history.find(packet.origin, packet.id)?.first === seen && packet.id === history.announcedNextId(packet.origin);
-    if (!isQuiet || !isNew || packet.text === '' || nodeNameOf(packet.origin) === name) return;
+    if (!isQuiet || !isNew || packet.kind === 'routeRumor' || nodeNameOf(packet.origin) === name) return;
     if (this.hasOtherNeighbors(to, from, at)) record.pending ??= { seen, key };
   }
 
   sent({ packet, from, to, at }: ObservedPacket): void {
     const record = this.records.find(from);
-    if (
-      record?.pending === undefined ||
-      packet.kind !== 'rumor' ||
-      `${packet.id} ${packet.origin}` !== record.pending.key
-    )
+    if (record?.pending === undefined || !isRumor(packet) || `${packet.id} ${packet.origin}` !== record.pending.key)
       return;
     // The node must forward a new rumor once, and any further transmissions depend on coin flips. If the first
     // transmission goes back to the sender, the rumor therefore counts as not forwarded.
@@ -130,7 +129,7 @@ export class RumorAcceptanceCheck extends BaseTrafficCheck implements TrafficChe
   arrived(seen: ObservedPacket): void {
     const { packet, from, to } = seen;
     const { name, history } = this.state.node(to);
-    if (packet.kind !== 'rumor' || packet.text === '' || nodeNameOf(packet.origin) === name) return;
+    if (packet.kind !== 'rumor' || nodeNameOf(packet.origin) === name) return;
     if (history.isIncomplete || packet.id !== history.announcedNextId(packet.origin)) return;
     this.recordOf(packet, to).unanswered.set(from, seen);
   }
@@ -197,7 +196,7 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
     // Origins with an epoch do not match, because each epoch numbers its rumors from 1 again.
-    if (packet.kind !== 'rumor' || packet.origin !== this.state.node(from).name) return;
+    if (!isRumor(packet) || packet.origin !== this.state.node(from).name) return;
     if (packet.id === 0) return this.state.violations.add('G1', from, at, 'originated a rumor with ID 0', [seen]);
     this.checkText({ ...seen, packet });
   }
@@ -260,7 +259,7 @@ function resetMissing(own: OwnRumorRecord, missing: number): void {
  * rumor for its next message.
  */
 function isSameText(one: Rumor, other: Rumor): boolean {
-  return one.text === other.text || one.text === '' || other.text === '';
+  return one.kind === 'routeRumor' || other.kind === 'routeRumor' || hasSameContent(one, other);
 }
 
 /** Checks that a node forwards only rumors that it has received (R6), without changing their text (I6). */
@@ -269,7 +268,7 @@ export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficChec
     const { packet, from, at } = seen;
     const { violations } = this.state;
     const { name, history } = this.state.node(from);
-    if (packet.kind !== 'rumor' || nodeNameOf(packet.origin) === name || history.isIncomplete) return;
+    if (!isRumor(packet) || nodeNameOf(packet.origin) === name || history.isIncomplete) return;
     const received = history.find(packet.origin, packet.id);
     if (received === undefined)
       return violations.add(
@@ -280,7 +279,7 @@ export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficChec
         [seen],
       );
     violations.countPassed('R6');
-    if ([received.rumor, ...received.others].some(({ text }) => text === packet.text))
+    if ([received.rumor, ...received.others].some((other) => hasSameContent(other, packet)))
       return violations.countPassed('I6');
     const what = `changed the text of rumor ${packet.id} from ${packet.origin} before forwarding it`;
     violations.add('I6', from, at, what, [received.first, seen]);
@@ -367,7 +366,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
 
   /** Clears the outstanding request when the node sends any rumor that the neighbor is missing. */
   sent({ packet, from, to }: ObservedPacket): void {
-    if (packet.kind !== 'rumor' || this.records.find(from, to) === undefined) return;
+    if (!isRumor(packet) || this.records.find(from, to) === undefined) return;
     if (packet.id < (this.state.node(from).history.nextIdAt(to, packet.origin) ?? 1)) return;
     this.records.delete(from, to);
     this.state.violations.countPassed('G10');

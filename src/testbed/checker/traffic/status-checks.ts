@@ -1,7 +1,7 @@
 // Traffic checks for Status packets. A node must acknowledge rumors, send a Status in every anti-entropy interval, stop
 // replying once it is in sync with a peer, and flip only one coin per rumor transmission. Identifiers such as G5 refer
 // to the requirements in docs/reference/protocol.md.
-import { isStatusPacket, type Rumor, type Want } from '../../../core/protocol/packet.js';
+import { isRumor, isStatusPacket, type Rumor, type Want } from '../../../core/protocol/packet.js';
 import {
   BaseTrafficCheck,
   CheckStateTable,
@@ -52,7 +52,7 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
    * acknowledgment may legitimately be the same as its previous Status.
    */
   arrived({ packet, from, to }: ObservedPacket): void {
-    if (packet.kind === 'rumor') this.records.delete(to, from);
+    if (isRumor(packet)) this.records.delete(to, from);
   }
 }
 
@@ -103,7 +103,7 @@ export class IdleStatusCheck extends BaseTrafficCheck implements TrafficCheck {
     const { antiEntropy } = this.state.node(to).settings;
     if (antiEntropy > 0 && antiEntropy < MIN_CHECKED_PERIOD_MS) return;
     const record = this.records.ensure(newRecord, to, from);
-    if (packet.kind === 'rumor') [record.rumorAt, record.pending] = [at, undefined];
+    if (isRumor(packet)) [record.rumorAt, record.pending] = [at, undefined];
     if (packet.kind !== 'status' || packet.scope.kind !== 'all' || at - record.rumorAt < REPLY_WINDOW_MS) return;
     const { announced } = this.state.node(to).history;
     const inSync =
@@ -171,7 +171,7 @@ export class AcknowledgmentCheck extends BaseTrafficCheck implements TrafficChec
   arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     const node = this.state.node(to);
-    if (packet.kind !== 'rumor' || node.upFor(at) < node.settings.ackTimeout) return;
+    if (!isRumor(packet) || node.upFor(at) < node.settings.ackTimeout) return;
     this.records.ensure(() => ({ pending: undefined, acknowledged: 0, unacknowledged: [] }), to, from).pending ??= seen;
   }
 
@@ -295,7 +295,7 @@ export class CoinFlipCheck extends BaseTrafficCheck implements TrafficCheck {
     const { packet, from, to, at } = seen;
     const { settings, history } = this.state.node(from);
     // Skip route rumors, because a reference node repeatedly sends them with the ID of its next message.
-    if (packet.kind !== 'rumor' || packet.text === '' || settings.coin > MAX_FAIR_COIN) return;
+    if (packet.kind !== 'rumor' || settings.coin > MAX_FAIR_COIN) return;
     const { id, origin } = packet;
     const record = this.recordOf(from, `${id} ${origin}`);
     record.sent++;

@@ -9,6 +9,7 @@ import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { Packet } from '../../../core/protocol/packet.js';
+import { isRumor } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { escapeInvisible, LineFormatter, PRINTED_EVENT_KINDS } from '../../../node/logging/line-formatter.js';
 import { withoutStatusExtensions } from '../../../wire/status-message.js';
@@ -98,7 +99,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
       if (kind === 'fetch') history.isIncomplete = true;
       else if (kind !== 'query') history.hasDiscarded ||= ranges.some(({ firstId }) => firstId > 1);
     }
-    if (packet.kind === 'rumor' && nodeNameOf(packet.origin) === name) history.addOwnRumor(packet);
+    if (isRumor(packet) && nodeNameOf(packet.origin) === name) history.addOwnRumor(packet);
     for (const check of this.checks) check.sent?.(seen);
   }
 
@@ -110,7 +111,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     if (settings.joinHistory !== undefined && settings.joinHistory < LIMITS.maxRumorId) history.isIncomplete = true;
     // The effect of a corrupted datagram on the node is unknown.
     if (isAltered) history.isIncomplete = true;
-    if (packet.kind === 'rumor') history.addReceived(packet, seen);
+    if (isRumor(packet)) history.addReceived(packet, seen);
     if (packet.kind === 'status') history.addNeighborStatus(packet, seen);
     // Skip invalid packets, because nodes drop them.
     if (isAltered || validatePacket(packet) !== undefined) return;

@@ -9,6 +9,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
+import { summarize } from '../../../core/rumors/log-entry.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
@@ -428,7 +429,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const external = this.externalNode(index);
     if (external !== undefined) return wait(() => external.publish(text));
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
-    const { id } = this.act(index, (node) => node.publish(text)).entry;
+    const { id } = this.act(index, (node) => summarize(node.log.at(node.publish(text))));
     if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());
     return id;
   }

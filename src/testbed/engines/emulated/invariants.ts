@@ -2,8 +2,10 @@
 // node, so that a run fails at the step that caused the violation.
 
 import type { Node } from '../../../core/node.js';
+import { contentKey, formatPayload, textOf } from '../../../core/protocol/content.js';
 import { formatOrigin, nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
+import { summarize } from '../../../core/rumors/log-entry.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './node-table.js';
 
@@ -69,7 +71,8 @@ export class InvariantChecker {
   private maxHopLimit = 0;
 
   /**
-   * Records a message. Call this method before the message is published. `destination` is set for a private message.
+   * Records a message by its `contentKey`, which for plain text is the text itself. Call this method before the message
+   * is published. `destination` is set for a private message.
    */
   onPublish(origin: string, text: string, destination?: string): void {
     if (destination === undefined) setOf(this.published, origin).add(text);
@@ -126,13 +129,15 @@ export class InvariantChecker {
     position: number,
     now: number,
   ): void {
-    const { kind, origin, id, firstId = id, text, destination } = node.log.at(position);
-    if (kind === 'private') this.checkPrivate(node, origin, destination ?? '', text, now);
+    const entry = node.log.at(position);
+    const { kind, origin, id, firstId } = summarize(entry);
+    if (entry.kind === 'message' && entry.message.kind === 'private')
+      this.checkPrivate(node, origin, entry.message.destination ?? '', textOf(entry.message), now);
     if (kind !== 'rumor' && kind !== 'gap') return;
     const ids = setOf(accepted, origin);
     const first = Math.max(nextIds.get(origin) ?? 1, firstChecked.get(origin) ?? 1);
     for (let earlier = first; earlier < firstId; earlier++) this.checkAccepted(node, origin, earlier, ids, now);
-    if (kind === 'gap') {
+    if (entry.kind === 'gap') {
       if (firstId < (nextIds.get(origin) ?? 1))
         fail(1, node, `reported a gap at ${formatOrigin(origin)}:${firstId} too late`, now);
       firstChecked.set(origin, id + 1);
@@ -142,8 +147,14 @@ export class InvariantChecker {
     if (id < (gapEnds.get(origin) ?? 1))
       fail(1, node, `accepted rumor ${formatOrigin(origin)}:${id} after skipping it`, now);
     if (ids.has(id)) fail(1, node, `accepted rumor ${formatOrigin(origin)}:${id} twice`, now);
-    if (this.published.get(nodeNameOf(origin))?.has(text) !== true)
-      fail(2, node, `stored rumor ${formatOrigin(origin)}:${id} "${text}", which was never published`, now);
+    const { content } = entry.message;
+    if (this.published.get(nodeNameOf(origin))?.has(contentKey(content)) !== true)
+      fail(
+        2,
+        node,
+        `stored rumor ${formatOrigin(origin)}:${id} "${formatPayload(content.payload)}", which was never published`,
+        now,
+      );
     ids.add(id);
     if (origin === node.origin) setOf(this.issued, origin).add(id);
   }

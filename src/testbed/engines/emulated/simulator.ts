@@ -17,10 +17,12 @@
 
 import type { Node } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
+import { contentKey } from '../../../core/protocol/content.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { SAFE_PACKET_BYTES } from '../../../core/protocol/limits.js';
 import type { Packet } from '../../../core/protocol/packet.js';
+import { summarize } from '../../../core/rumors/log-entry.js';
 import { checkClusterHeader, withClusterHeader } from '../../../wire/cluster-header.js';
 import { type Bundle, countRumors, encode, encodedSize, isPathPacket, type WirePacket } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
@@ -470,7 +472,7 @@ export abstract class Simulator implements Outbox {
     if (event.kind === 'dropped') counters?.countDrop(event.reason);
     if (event.kind === 'peer-discovered') this.onPeerDiscovered(current, event.peer);
     if (event.kind === 'client')
-      this.invariants?.onPublish(this.nodes.names[current] as string, event.text, event.destination);
+      this.invariants?.onPublish(this.nodes.names[current] as string, contentKey(event.content), event.destination);
     if (observers.wants(event.kind)) observers.onEvent(now, current, event);
     control?.emit(event);
   }
@@ -491,7 +493,9 @@ export abstract class Simulator implements Outbox {
       this.observers.wantsAccepted && position < log.next;
       position++
     ) {
-      const { kind, origin, id, firstId = id, receivedFrom, at } = evicted?.[position - first] ?? log.at(position);
+      const entry = evicted?.[position - first] ?? log.at(position);
+      const { receivedFrom, at } = entry;
+      const { kind, origin, id, firstId } = summarize(entry);
       if (kind === 'rumor') this.observers.onAccepted(at, index, origin, id, receivedFrom?.port ?? -1);
       else if (kind === 'gap') this.observers.onSkipped(at, index, origin, firstId, id);
     }
@@ -503,7 +507,7 @@ export abstract class Simulator implements Outbox {
     const { core } = this.nodes.at(index);
     const firstIds = new Map(core.vector().map(({ identifier, nextId }) => [identifier, nextId]));
     for (let position = core.log.next - 1; position >= core.log.oldest; position--) {
-      const { kind, origin, id, firstId = id } = core.log.at(position);
+      const { kind, origin, firstId } = summarize(core.log.at(position));
       if (kind === 'rumor' || kind === 'gap') firstIds.set(origin, firstId);
     }
     for (const [origin, id] of firstIds) if (id > 1) this.observers.onSkipped(this.now, index, origin, 1, id - 1);

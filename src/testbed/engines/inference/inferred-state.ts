@@ -3,6 +3,8 @@
 // An arrival alone proves nothing, because the node may drop the datagram. A Status proves that the node has all rumors
 // in its version vector, and a forwarded rumor proves that the node has that rumor. When the proof appears, the
 // acceptance is reported with the time of the rumor's arrival.
+
+import { textOf } from '../../../core/protocol/content.js';
 import { type Rumor, type Status, type Want, want } from '../../../core/protocol/packet.js';
 
 /**
@@ -76,8 +78,8 @@ export class TrafficInferredState extends InferredState {
   }
 
   /** Records that a rumor was delivered to the node. */
-  received({ origin, id, text }: Rumor, arrival: Arrival): void {
-    this.originOf(origin).addArrival(id, text !== '', arrival);
+  received({ origin, id, kind }: Rumor, arrival: Arrival): void {
+    this.originOf(origin).addArrival(id, kind === 'rumor', arrival);
   }
 
   /**
@@ -85,7 +87,7 @@ export class TrafficInferredState extends InferredState {
    * this node.
    */
   sent(rumor: Rumor, at: number): boolean {
-    const { origin, id, text } = rumor;
+    const { origin, id, kind } = rumor;
     const inferred = this.originOf(origin);
     const isFirst = origin === this.name && !this.sentIds.has(id) && !inferred.isFromAnother(id);
     if (isFirst) this.sentIds.add(id);
@@ -93,7 +95,7 @@ export class TrafficInferredState extends InferredState {
     if (origin === this.name) inferred.advance(id + 1);
     else inferred.forward(id);
     this.reportAccepted(origin, inferred, at);
-    if (isFirst && text !== '') this.resolveWaiter(text, id);
+    if (isFirst && kind === 'rumor') this.resolveWaiter(textOf(rumor), id);
     return isFirst;
   }
 

@@ -3,9 +3,11 @@
 // the events that a built-in node would emit.
 
 import { toHex } from '../../../core/hashing/hash.js';
+import { createContent, textOf } from '../../../core/protocol/content.js';
 import type { DropReason, Match, NodeEvent } from '../../../core/protocol/events.js';
 import {
   type Dialect,
+  isRumor,
   isStatusPacket,
   type Packet,
   type Rumor,
@@ -17,8 +19,8 @@ import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { decode, unbundle, type WirePacket } from '../../../wire/codec.js';
 import { Reassembler } from '../../../wire/fragments.js';
 import { counterLabelOf } from '../../../wire/packet-counters.js';
-import type { SocketAddress } from '../../scenario/courses/course.js';
 import { withoutStatusExtensions } from '../../../wire/status-message.js';
+import type { SocketAddress } from '../../scenario/courses/course.js';
 import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
@@ -103,26 +105,26 @@ export class TrafficInference implements PacketObserver {
   }
 
   sent(packet: Packet, { at, from, to, bytes }: ObservedDatagram): void {
-    if (packet.kind === 'rumor') this.payloads.add(packet, packet.origin === this.nameOf(from));
+    if (isRumor(packet)) this.payloads.add(packet, packet.origin === this.nameOf(from));
     const { state, record } = this.trafficInferred.get(from) ?? {};
     if (state === undefined || record === undefined) return;
     record.counters.countOut(counterLabelOf(packet), bytes.length);
     if (packet.kind === 'private' && packet.origin === state.name) record.acceptPrivate(packet, undefined, at);
     const plain = withoutStatusExtensions(packet);
     if (plain.kind === 'status') state.sentStatus(plain, at);
-    const isFirst = packet.kind === 'rumor' && this.isStored(packet, from) && state.sent(packet, at);
+    const isFirst = isRumor(packet) && this.isStored(packet, from) && state.sent(packet, at);
     record.notify();
     this.emit(at, from, inferSenderEvents(packet, state.name, this.peer(to, from), isFirst));
   }
 
   arrived(packet: Packet, { at, from, to, bytes }: ObservedDatagram): void {
-    if (packet.kind === 'rumor') this.payloads.add(packet, false); // Corruption in transit may have changed the ID.
+    if (isRumor(packet)) this.payloads.add(packet, false); // Corruption in transit may have changed the ID.
     const { state, record } = this.trafficInferred.get(to) ?? {};
     if (state === undefined || record === undefined) return;
     const via = this.links.addressOf(from, to);
     if (via !== undefined) record.addArrived(packet, state.name, via, at, bytes.length);
-    const isNew = packet.kind === 'rumor' && !state.hasArrived(packet);
-    if (packet.kind === 'rumor' && this.isStored(packet, from)) state.received(packet, { at, from });
+    const isNew = isRumor(packet) && !state.hasArrived(packet);
+    if (isRumor(packet) && this.isStored(packet, from)) state.received(packet, { at, from });
     this.emit(at, to, inferReceiverEvents(packet, state.name, via ?? NO_PEER, isNew));
   }
 
@@ -133,8 +135,9 @@ export class TrafficInference implements PacketObserver {
     this.emit(at, to, [{ kind: 'dropped', reason, from: this.peer(from, to), bytes: bytes.length }]);
   }
 
-  private accept(node: number, record: ExternalNodeRecord, { origin, id, text }: Rumor, { from, at }: Arrival): void {
-    record.accept(origin, id, text, from < 0 ? undefined : this.links.addressOf(from, node), at);
+  private accept(node: number, record: ExternalNodeRecord, rumor: Rumor, { from, at }: Arrival): void {
+    const { origin, id } = rumor;
+    record.accept(origin, id, textOf(rumor), from < 0 ? undefined : this.links.addressOf(from, node), at);
     record.notify();
     this.observers.onAccepted(at, node, origin, id, from);
   }
@@ -159,8 +162,8 @@ export class TrafficInference implements PacketObserver {
    * Returns whether nodes store this rumor. Route rumors that a reference node sends or originates are not stored and
    * do not consume an ID.
    */
-  private isStored({ origin, text }: Rumor, sender: number): boolean {
-    return text !== '' || ![sender, this.network.find(origin)].some((node) => this.decoder?.isReference(node));
+  private isStored({ origin, kind }: Rumor, sender: number): boolean {
+    return kind === 'rumor' || ![sender, this.network.find(origin)].some((node) => this.decoder?.isReference(node));
   }
 
   private emit(at: number, node: number, events: readonly NodeEvent[]): void {
@@ -193,8 +196,9 @@ class PayloadCache {
    * Caches a rumor's payload. An existing entry is overwritten only if the sender is the rumor's origin (`isOwn`). An
    * origin that lost its state may reuse an ID for a new payload.
    */
-  add({ origin, id, text }: Rumor, isOwn: boolean): void {
-    const key = `${id} ${origin}`;
+  add(rumor: Rumor, isOwn: boolean): void {
+    const key = `${rumor.id} ${rumor.origin}`;
+    const text = textOf(rumor);
     const known = this.payloads.get(key) ?? '';
     if (text === '' || text === known || (known !== '' && !isOwn)) return;
     this.payloads.delete(key);
@@ -301,16 +305,16 @@ const EMPTY: readonly NodeEvent[] = [];
 /** Returns the events implied by a node sending a packet to `to`. `isFirst` is true for a newly published rumor. */
 function inferSenderEvents(packet: Packet, name: string, to: Peer, isFirst: boolean): readonly NodeEvent[] {
   if (packet.kind === 'private' && packet.origin === name)
-    return [{ kind: 'client', text: packet.text, destination: packet.destination }];
-  if (packet.kind !== 'rumor') return EMPTY;
+    return [{ kind: 'client', content: createContent(packet.text), destination: packet.destination }];
+  if (!isRumor(packet)) return EMPTY;
   const mongering: NodeEvent = { kind: 'mongering', rumor: packet, to };
-  if (!isFirst || packet.text === '') return [mongering];
-  return [{ kind: 'client', text: packet.text, destination: undefined }, mongering];
+  if (!isFirst || packet.kind === 'routeRumor') return [mongering];
+  return [{ kind: 'client', content: packet.content, destination: undefined }, mongering];
 }
 
 /** Returns the events implied by a node receiving a packet. `isNew` is true for a rumor that has not arrived before. */
 function inferReceiverEvents(packet: Packet, name: string, from: Peer, isNew: boolean): readonly NodeEvent[] {
-  if (packet.kind === 'rumor') return [{ kind: 'rumor', rumor: packet, from, isNew }];
+  if (isRumor(packet)) return [{ kind: 'rumor', rumor: packet, from, isNew }];
   if (isStatusPacket(packet)) return [{ kind: 'status', status: statusOf(packet), from }];
   if (packet.kind === 'simple') return [{ kind: 'simple', message: packet, from }];
   if (packet.kind === 'private' && packet.destination === name) return [{ kind: 'private', message: packet, from }];

@@ -6,6 +6,7 @@ import { formatAddress } from '../../../core/protocol/address.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
 import type { Want } from '../../../core/protocol/packet.js';
+import { summarize } from '../../../core/rumors/log-entry.js';
 import { processMemory } from '../../../node/process-memory.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { openUdpNode } from '../../../node/udp/open-udp-node.js';
@@ -141,7 +142,7 @@ class LocalInstance implements NodeInstance {
 
   async publish(text: string): Promise<number> {
     await this.control.ready(this.crashed.signal);
-    const { id } = this.control.command((node) => node.publish(text)).entry;
+    const { id } = this.control.command((node) => summarize(node.log.at(node.publish(text))));
     await this.control.storage?.saved();
     this.reportAccepted(); // Report the message now, so that a subsequent convergence check includes it.
     return id;
@@ -201,10 +202,12 @@ class LocalInstance implements NodeInstance {
   private reportAccepted(): void {
     const log = this.control.query((node) => node.log);
     while (this.position < log.end) {
-      const { kind, origin, id, firstId = id, receivedFrom: via, at } = log.at(Math.max(this.position, log.oldest));
+      const entry = log.at(Math.max(this.position, log.oldest));
+      const { kind, origin, id, firstId } = summarize(entry);
       this.position = Math.max(this.position, log.oldest) + 1;
       if (kind === 'gap') this.init.onSkipped(origin, firstId, id);
-      else if (kind !== 'private') this.init.onAccepted(origin, id, via, this.init.time.fromMonotonic(at));
+      else if (kind !== 'private')
+        this.init.onAccepted(origin, id, entry.receivedFrom, this.init.time.fromMonotonic(entry.at));
     }
   }
 

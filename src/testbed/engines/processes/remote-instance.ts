@@ -9,7 +9,7 @@ import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
 import { enumToString } from '../../../api/messages/enums.js';
 import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
-import { createContent } from '../../../core/protocol/content.js';
+import { type Content, createContent, pickAttributes } from '../../../core/protocol/content.js';
 import { originOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
@@ -21,7 +21,16 @@ import {
   type RouteRepairStep,
 } from '../../../core/protocol/events.js';
 import type { JoinRefusalReason, Member, MemberChangeReason } from '../../../core/protocol/member.js';
-import { privateMessage, type Rumor, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
+import {
+  privateMessage,
+  type Rumor,
+  routeRumor,
+  rumor,
+  simple,
+  status,
+  type Want,
+  want,
+} from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import {
@@ -202,20 +211,21 @@ const END_REASONS = new Map(
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 
-/** Rebuilds the rumor of an event. Of the cluster fields, events carry only the topic and the payload type. */
+const contentOf = (event: TraceEvent): Content => createContent(event.data ?? event.text, pickAttributes(event));
+
+/** Rebuilds the rumor of an event, without its cluster fields, which events do not carry. */
 function rumorOf(event: TraceEvent): Rumor {
-  const { text, cluster } = createContent(event.data ?? event.text, event.topic);
-  const fields = cluster && { publishedAt: 0, requestId: '', requestIndex: 0, previous: undefined, ...cluster };
-  return rumor(originOf(event), event.id, text, undefined, fields);
+  const content = contentOf(event);
+  return content.size === 0 ? routeRumor(originOf(event), event.id) : rumor(originOf(event), event.id, content);
 }
 
 const EVENT_CONVERTERS: {
   readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }>;
 } = {
-  client: ({ text, data, topic, destination }) => ({
+  client: (event) => ({
     kind: 'client',
-    ...createContent(data ?? text, topic),
-    destination: destination === '' ? undefined : destination,
+    content: contentOf(event),
+    destination: event.destination === '' ? undefined : event.destination,
   }),
   simple: ({ origin, text }, from) => ({ kind: 'simple', message: simple(origin, '', text), from }),
   rumor: (event, from) => ({ kind: 'rumor', rumor: rumorOf(event), from, isNew: event.accepted }),

@@ -7,8 +7,9 @@
 
 import { formatCount } from '../../../core/format.js';
 import type { Node } from '../../../core/node.js';
+import { textOf } from '../../../core/protocol/content.js';
 import { formatOrigin } from '../../../core/protocol/epoch.js';
-import { isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
+import { isRumor, isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
 import { decode } from '../../../wire/codec.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
@@ -437,7 +438,7 @@ function advanceReplay(sent: readonly SentDatagram[], network: EmulatedEngine, o
   const runTo = (at: number): unknown => network.runUntil(() => false, at - network.now);
   for (const { at, bytes } of sent.filter((each) => each.at >= network.now && each.at <= end)) {
     const [rumor, node] = [rumorIn(bytes), network.node(own)];
-    if (rumor?.text !== '' || rumor.origin !== node.origin || rumor.id !== node.nextId(node.origin)) continue;
+    if (rumor?.kind !== 'routeRumor' || rumor.origin !== node.origin || rumor.id !== node.nextId(node.origin)) continue;
     runTo(at);
     network.act(own, () => node.issueRoute());
   }
@@ -506,7 +507,7 @@ function isOutOfOrder(input: Input, node: Node): boolean {
 
 function rumorIn(bytes: Uint8Array): Rumor | undefined {
   const packet = decode(bytes, 'course');
-  return typeof packet === 'object' && packet.kind === 'rumor' ? packet : undefined;
+  return typeof packet === 'object' && isRumor(packet) ? packet : undefined;
 }
 
 /** Returns the protocol requirement that an incorrect response violates. */
@@ -525,9 +526,8 @@ function formatRequirement(requirement: TrafficRequirement): string {
 /** Describes a datagram briefly, for example `rumor n1 2 “b”` or `status: next ID n1 3`. */
 function describePacket(bytes: Uint8Array): string {
   const packet = decode(bytes, 'course');
-  if (typeof packet === 'string' || (packet.kind !== 'rumor' && !isStatusPacket(packet)))
-    return describeDatagram(bytes);
-  if (packet.kind === 'rumor') return `rumor ${formatOrigin(packet.origin)} ${packet.id} “${packet.text}”`;
+  if (typeof packet === 'string' || (!isRumor(packet) && !isStatusPacket(packet))) return describeDatagram(bytes);
+  if (isRumor(packet)) return `rumor ${formatOrigin(packet.origin)} ${packet.id} “${textOf(packet)}”`;
   const { want } = statusOf(packet);
   if (want.length === 0) return 'status: no rumors';
   return `status: next ID ${want.map(({ identifier, nextId }) => `${formatOrigin(identifier)} ${nextId}`).join(', ')}`;

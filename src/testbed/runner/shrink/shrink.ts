@@ -6,6 +6,7 @@
 // 3. The failure is explained, by a counterexample if an external node misbehaved, or otherwise by the point at which
 //    the failure became inevitable.
 
+import { textOf } from '../../../core/protocol/content.js';
 import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
@@ -431,7 +432,7 @@ export async function expandGeneratedEvents(scenario: Scenario, options: TrialOp
         onEvent: (at, node, event) =>
           event.kind === 'client' &&
           opened.engine.externalNode?.(node) === undefined &&
-          published.push({ at, node, text: event.text }),
+          published.push({ at, node, text: textOf(event) }),
       });
       explicit = withExplicitStructure(scenario, opened, options.seed);
     },

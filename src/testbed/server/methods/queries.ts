@@ -11,6 +11,7 @@ import {
 } from '../../../api/messages/pages.js';
 import { type Content, toPublicContent } from '../../../core/protocol/content.js';
 import { splitOrigin } from '../../../core/protocol/epoch.js';
+import { readEntry } from '../../../core/rumors/log-reader.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
@@ -130,7 +131,7 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
     ...splitOrigin(origin),
     id,
     node: engine.names[source] ?? '',
-    ...toPublicContent(findContent(engine, rumor) ?? { text: '' }),
+    ...toPublicContent(findContent(engine, rumor)),
     publishTime,
     replicaCount,
   };
@@ -144,8 +145,8 @@ function findContent(engine: Engine, { origin, id, source }: RumorRecord): Conte
   if (source === NO_NODE || engine.state(source) !== 'up') return undefined;
   return engine.control(source)?.query(({ log }) => {
     for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
-      const entry = log.at(position);
-      if (entry.id === id && entry.origin === origin && entry.kind === 'rumor') return entry;
+      const entry = readEntry(log, position);
+      if (entry?.kind === 'rumor' && entry.id === id && entry.origin === origin) return entry.content;
     }
     return undefined;
   });

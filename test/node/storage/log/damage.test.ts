@@ -2,11 +2,13 @@
 // disk.
 
 import { describe, expect, test } from 'vitest';
+import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
+import { summarize } from '../../../../src/core/rumors/log-entry.js';
 import { salvageLog } from '../../../../src/node/storage/log/read-log.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
 import { replayHint, seeds } from '../../../support/seeds.js';
-import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
+import { message, openLog, RecordingReader, range, saveEach, storedText, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
 /**
@@ -233,8 +235,14 @@ describe('log recovery with damage before synced messages', () => {
       const { store } = openLog(disk, { random });
       saveEach(disk, store, [1]);
       store.append({
-        ...message(2, 'hi'),
-        raw: new Uint8Array([0x0a, 3, 65, 110, 110, 0x10, 2, 0x1a, 2, 104, 105, 0x82, 1, 0xe8, 7, ...payload]),
+        ...message(2),
+        kind: 'message',
+        message: rumor(
+          'Ann',
+          2,
+          'hi',
+          new Uint8Array([0x0a, 3, 65, 110, 110, 0x10, 2, 0x1a, 2, 104, 105, 0x82, 1, 0xe8, 7, ...payload]),
+        ),
       });
       store.flush();
       disk.run();
@@ -277,7 +285,12 @@ function tryToOpen(disk: TestLogDisk): string {
 
 /** Formats the IDs of the messages that were read. A message with the wrong text appears as `not ID`. */
 function idsOf({ messages }: RecordingReader): string {
-  return messages.map((each) => (each.text === message(each.id).text ? each.id : `not ${each.id}`)).join(' ');
+  return messages
+    .map((each) => {
+      const { id } = summarize(each);
+      return storedText(each) === storedText(message(id)) ? id : `not ${id}`;
+    })
+    .join(' ');
 }
 
 const SEEDS = seeds(25);

@@ -2,19 +2,26 @@
 
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { rumor } from '../../../../src/core/protocol/packet.js';
+import { summarize } from '../../../../src/core/rumors/log-entry.js';
 import { readLog } from '../../../../src/node/storage/log/read-log.js';
-import { crc32, type StoredMessage } from '../../../../src/node/storage/log/records.js';
+import { crc32, type StoredEntry } from '../../../../src/node/storage/log/records.js';
 import { seededBytes } from '../../../support/bytes.js';
+import { unnumbered } from '../../../support/messages.js';
 import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
-const MESSAGES: readonly StoredMessage[] = [
+const MESSAGES: readonly StoredEntry[] = [
   message(1),
   { ...message(2, 'grüezi 👋'), receivedFrom: undefined },
   message(3, ''),
-  { ...message(0, 'to all'), kind: 'simple' },
-  { ...message(0, 'only for you'), kind: 'private', destination: 'Bob' },
-  { ...message(4, 'hi'), raw: new Uint8Array([0x0a, 3, 65, 110, 110, 0x10, 4, 0x1a, 2, 104, 105, 0x82, 1, 1, 7]) },
+  { ...message(0), kind: 'message', message: unnumbered('simple', 'Ann', 'to all') },
+  { ...message(0), kind: 'message', message: unnumbered('private', 'Ann', 'only for you', 'Bob') },
+  {
+    ...message(4),
+    kind: 'message',
+    message: rumor('Ann', 4, 'hi', new Uint8Array([0x0a, 3, 65, 110, 110, 0x10, 4, 0x1a, 2, 104, 105, 0x82, 1, 1, 7])),
+  },
   message(7, 'x'.repeat(8_192), 'Bob'),
 ];
 
@@ -144,7 +151,7 @@ describe('LogStore on a failing disk', () => {
       const next = disk.afterKill();
       const { store: again, read } = openLog(next);
       saveEach(next, again, [100]);
-      const ids = openLog(next.afterPowerLoss()).read.messages.map(({ id }) => id);
+      const ids = openLog(next.afterPowerLoss()).read.messages.map((each) => summarize(each).id);
       found.add(
         `${errors.filter((error) => error !== undefined).length} refused, ${store.savedEnd} saved, ${read.messages.length} read, then ${ids.join(' ')}`,
       );

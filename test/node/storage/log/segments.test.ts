@@ -1,6 +1,7 @@
 // Tests log segments and the detection of possible data loss.
 
 import { describe, expect, test } from 'vitest';
+import { summarize } from '../../../../src/core/rumors/log-entry.js';
 import type { LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
 import { captureError } from '../../../support/capture-error.js';
@@ -36,7 +37,7 @@ describe('log segments', () => {
     expect(read.start).toBeGreaterThan(700);
     expect([...read.nextIds]).toEqual([
       ['Bob', 6],
-      ['Ann', read.messages[0]?.id ?? 0],
+      ['Ann', read.messages.map(summarize)[0]?.id ?? 0],
     ]);
     expect(again.metadata.get('name')).toBe('Ann');
   });

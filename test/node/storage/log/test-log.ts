@@ -1,16 +1,18 @@
 // Helpers that open, fill and read a log in storage tests.
 
+import { routeRumor, rumor } from '../../../../src/core/protocol/packet.js';
 import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
 import { type LogStore, type LogStoreOptions, openLogStore } from '../../../../src/node/storage/log/log-store.js';
 import type { LogReader } from '../../../../src/node/storage/log/read-log.js';
-import type { MessageRecord, StoredMessage } from '../../../../src/node/storage/log/records.js';
+import type { MessageRecord, StoredEntry } from '../../../../src/node/storage/log/records.js';
+import { textOf } from '../../../support/messages.js';
 import type { TestLogDisk } from './test-log-disk.js';
 
 /** A `LogReader` that records everything that it receives. */
 export class RecordingReader implements LogReader {
   start = -1;
   nextIds: ReadonlyMap<string, number> = new Map();
-  readonly messages: StoredMessage[] = [];
+  readonly messages: StoredEntry[] = [];
   readonly positions: (number | undefined)[] = [];
 
   onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
@@ -24,7 +26,7 @@ export class RecordingReader implements LogReader {
   }
 
   get texts(): string[] {
-    return this.messages.map(({ text }) => text);
+    return this.messages.map(storedText);
   }
 }
 
@@ -40,17 +42,17 @@ export function openLog(disk: LogDisk, options: Partial<LogStoreOptions> = {}, m
   return { store: openLogStore(disk, all, read, messages), read };
 }
 
-export function message(id: number, text = `text ${id}`, origin = 'Ann'): StoredMessage {
-  return {
-    kind: 'rumor',
-    origin,
-    id,
-    text,
-    destination: undefined,
-    receivedFrom: '127.0.0.1:5001',
-    at: 1_700_000_000_000 + id,
-    raw: undefined,
-  };
+/** Returns the text of an entry, or an empty string for a route rumor or a gap. */
+export function storedText(entry: StoredEntry): string {
+  return 'message' in entry ? textOf(entry.message) : '';
+}
+
+/** Returns the entry of a received rumor. An empty text yields a route rumor. */
+export function message(id: number, text = `text ${id}`, origin = 'Ann'): StoredEntry {
+  const acceptance = { receivedFrom: '127.0.0.1:5001', at: 1_700_000_000_000 + id };
+  return text === ''
+    ? { kind: 'route', rumor: routeRumor(origin, id), ...acceptance }
+    : { kind: 'message', message: rumor(origin, id, text), ...acceptance };
 }
 
 /** Appends and saves one message from Ann for each ID, each in a separate group. */
@@ -66,4 +68,4 @@ export function range(from: number, to: number): number[] {
   return Array.from({ length: to - from + 1 }, (_, index) => from + index);
 }
 
-export const textsOf = (ids: readonly number[]): string[] => ids.map((id) => message(id).text);
+export const textsOf = (ids: readonly number[]): string[] => ids.map((id) => storedText(message(id)));

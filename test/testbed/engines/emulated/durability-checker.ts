@@ -1,6 +1,7 @@
 // Checks the durability of messages in emulated networks.
 
 import type { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-engine.js';
+import { entryAt } from '../../../support/messages.js';
 
 interface Acknowledgment {
   readonly node: number;
@@ -36,7 +37,7 @@ export class DurabilityChecker {
       const { log } = this.network.node(node);
       const ownPayloads = new Map<number, string>();
       for (let at = log.oldest; at < log.next; at++) {
-        const { kind, origin, id, text } = log.at(at);
+        const { kind, origin, id, text } = entryAt(log, at);
         const isOwn = kind === 'rumor' && origin === name;
         if (isOwn) ownPayloads.set(id, text);
         if (at >= log.end) continue; // This entry is not visible to readers yet.

@@ -2,9 +2,10 @@
 
 import { expect, test } from 'vitest';
 import type { Node } from '../../../../src/core/node.js';
-import { privateMessage } from '../../../../src/core/protocol/packet.js';
+import { privateMessage, rumor } from '../../../../src/core/protocol/packet.js';
 import { MessageLog } from '../../../../src/core/rumors/log.js';
 import { InvariantChecker } from '../../../../src/testbed/engines/emulated/invariants.js';
+import { unnumbered } from '../../../support/messages.js';
 
 /** A fake node whose log and version vector the test can set to any value, valid or not. */
 class FakeNode {
@@ -19,12 +20,17 @@ class FakeNode {
   ) {}
 
   accept(origin: string, id: number, text: string): void {
-    this.log.append({ kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: undefined, at: 0 });
+    this.log.append({ kind: 'message', message: rumor(origin, id, text), receivedFrom: undefined, at: 0 });
     this.setNextId(origin, id + 1);
   }
 
   storePrivate(origin: string, destination: string, text: string): void {
-    this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: undefined, at: 0 });
+    this.log.append({
+      kind: 'message',
+      message: unnumbered('private', origin, text, destination),
+      receivedFrom: undefined,
+      at: 0,
+    });
   }
 
   setNextId(origin: string, nextId: number): void {

@@ -15,6 +15,7 @@ import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-fau
 import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
 import type { NamedStrategy, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+import { entryAt } from '../../../support/messages.js';
 import { DurabilityChecker } from './durability-checker.js';
 
 interface StormOptions {
@@ -276,7 +277,7 @@ class Storm {
     const { log } = this.network.node(node);
     const rumors = new Map<string, string>();
     for (let at = log.oldest; at < log.next; at++) {
-      const { kind, origin, id, text } = log.at(at);
+      const { kind, origin, id, text } = entryAt(log, at);
       if (kind === 'rumor') rumors.set(`${origin}:${id}`, text);
     }
     return rumors;

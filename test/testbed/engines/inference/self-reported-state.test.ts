@@ -1,8 +1,10 @@
 // Tests how the state of a node is derived from the messages that the node prints.
 
 import { expect, test } from 'vitest';
+import { type Rumor } from '../../../../src/core/protocol/packet.js';
 import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/inference/inferred-state.js';
 import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/inference/self-reported-state.js';
+import { textOf } from '../../../support/messages.js';
 
 /**
  * Creates an inferred state for each named node. The nodes print `HAVE <payload>` for each message, and `accepted`
@@ -11,12 +13,9 @@ import { MessageTable, OutputInferredState } from '../../../../src/testbed/engin
 function createNodes(...names: readonly string[]) {
   const [table, accepted] = [new MessageTable(), [] as string[]];
   const start = (name: string, node: number) => {
-    const onAccepted = (
-      { origin, id, text }: { origin: string; id: number; text: string },
-      { at, from }: { at: number; from: number },
-    ) =>
+    const onAccepted = (rumor: Rumor, { at, from }: { at: number; from: number }) =>
       void accepted.push(
-        `${name}: ${id} of ${origin} "${text}" at ${at} from ${from === UNKNOWN_SENDER ? 'unknown' : (names[from] ?? 'itself')}`,
+        `${name}: ${rumor.id} of ${rumor.origin} "${textOf(rumor)}" at ${at} from ${from === UNKNOWN_SENDER ? 'unknown' : (names[from] ?? 'itself')}`,
       );
     return new OutputInferredState({ table, node, name, onAccepted }, /^HAVE (.*)/);
   };

@@ -7,6 +7,7 @@ import {
   type Dialect,
   type Packet,
   privateMessage,
+  routeRumor,
   rumor,
   searchReply,
   searchResult,
@@ -19,6 +20,7 @@ import type { InferredState } from '../../../../src/testbed/engines/inference/in
 import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
 import { type DatagramObserver, NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import { encode } from '../../../../src/wire/codec.js';
+import { entryAt } from '../../../support/messages.js';
 
 const NAMES = ['ann', 'bob', 'cat'];
 const [ANN, BOB, CAT] = [0, 1, 2];
@@ -178,7 +180,7 @@ describe('TrafficInference', () => {
   test('route rumors advance the version vector but are not reported to observers', () => {
     const wire = new Wire();
     const ann = wire.add(ANN);
-    wire.send(ANN, BOB, rumor('ann', 1, ''));
+    wire.send(ANN, BOB, routeRumor('ann', 1));
     wire.send(ANN, BOB, rumor('ann', 2, 'hello'));
     expect(ann.nextId('ann')).toBe(3);
     expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
@@ -188,7 +190,7 @@ describe('TrafficInference', () => {
     const wire = new Wire();
     const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
     wire.sendStatus(ANN, BOB, {}, '');
-    wire.send(ANN, BOB, rumor('ann', 1, ''));
+    wire.send(ANN, BOB, routeRumor('ann', 1));
     wire.sendStatus(BOB, ANN, { ann: 9 }, 'ann');
     expect([ann.nextId('ann'), bob.nextId('ann')]).toEqual([1, 1]);
     wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -281,7 +283,7 @@ describe('ExternalNodeRecord', () => {
     packets.arrived(rumor('ann', 1, 'hello'), toBob);
     expect(bob.log.end).toBe(0);
     packets.sent(status([want('ann', 2)]), fromBob);
-    expect(bob.log.at(0)).toMatchObject({
+    expect(entryAt(bob.log, 0)).toMatchObject({
       kind: 'rumor',
       origin: 'ann',
       id: 1,
@@ -295,7 +297,7 @@ describe('ExternalNodeRecord', () => {
   test("ExternalNodeRecord logs a node's own rumor without a sender and adds no route", () => {
     const { packets, bob } = setUp();
     packets.sent(rumor('bob', 1, 'mine'), fromBob);
-    expect(bob.log.at(0)).toMatchObject({ text: 'mine', receivedFrom: undefined });
+    expect(entryAt(bob.log, 0)).toMatchObject({ text: 'mine', receivedFrom: undefined });
     expect(bob.routeList()).toEqual([]);
   });
 
@@ -305,7 +307,7 @@ describe('ExternalNodeRecord', () => {
     const restarted = new ExternalNodeRecord(false, [TO_ANN]);
     packets.inferState(BOB, restarted);
     packets.sent(rumor('bob', 1, 'after'), fromBob);
-    expect(restarted.log.at(0).text).toBe('after');
+    expect(entryAt(restarted.log, 0).text).toBe('after');
   });
 
   test('ExternalNodeRecord logs the private messages to and from the node, but not those that the node relays', () => {
@@ -313,7 +315,7 @@ describe('ExternalNodeRecord', () => {
     packets.arrived(privateMessage('ann', 0, 'psst', 'bob', 9), toBob);
     packets.arrived(privateMessage('ann', 0, 'not for bob', 'eve', 9), toBob);
     packets.sent(privateMessage('bob', 0, 'well?', 'ann', 9), fromBob);
-    expect([0, 1].map((at) => bob.log.at(at).text)).toEqual(['psst', 'well?']);
+    expect([0, 1].map((at) => entryAt(bob.log, at).text)).toEqual(['psst', 'well?']);
     expect(bob.log.end).toBe(2);
   });
 

@@ -2,12 +2,13 @@
 
 import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
-import { rumor, status } from '../../../../src/core/protocol/packet.js';
+import { isRumor, routeRumor, rumor, status } from '../../../../src/core/protocol/packet.js';
 import type { ProgramEvent, ProgramProcess, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
 import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/counterexample.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
 import { fakeProgramStarter, fakePrograms } from '../../../support/fake-programs.js';
+import { rumorOrRoute, textOf } from '../../../support/messages.js';
 import { read } from '../../scenario/yaml/files.js';
 
 const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }';
@@ -134,9 +135,8 @@ test('the counterexample shows that a node modified a payload, and does not trea
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event === 'timer')
       return { actions: [{ kind: 'send', data: encode(status([]), 'course'), to: event.timer }], lines: [] };
-    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
-      return { actions: [], lines: [] };
-    const data = encode(rumor(packet.origin, packet.id, packet.text.toUpperCase()), 'course');
+    if (event.event !== 'datagram' || typeof packet !== 'object' || !isRumor(packet)) return { actions: [], lines: [] };
+    const data = encode(rumorOrRoute(packet.origin, packet.id, textOf(packet).toUpperCase()), 'course');
     const actions = [
       { kind: 'send', data, to: '10.0.0.3:5000' } as const,
       { kind: 'timer', timer: event.from, after: 300 } as const,
@@ -216,7 +216,7 @@ test('the reference node issues route rumors when the external node does, so the
   const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start') return { actions: [{ kind: 'timer', timer: 'route', after: 1_000 }], lines: [] };
     if (event.event !== 'send' && event.event !== 'timer') return { actions: [], lines: [] };
-    const sent = event.event === 'send' ? rumor('n1', 2, event.text) : rumor('n1', 1, '');
+    const sent = event.event === 'send' ? rumor('n1', 2, event.text) : routeRumor('n1', 1);
     return { actions: [{ kind: 'send', data: encode(sent, 'course'), to: '10.0.0.2:5000' }], lines: [] };
   };
   const scenario = read(`${PROGRAM_BESIDE_BUILT_IN}
@@ -234,8 +234,7 @@ test('no counterexample is built for a node that forwards a rumor slightly later
     if (event.event === 'timer')
       return { actions: [{ kind: 'send', data: forwarded, to: '10.0.0.3:5000' }], lines: [] };
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
-    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
-      return { actions: [], lines: [] };
+    if (event.event !== 'datagram' || typeof packet !== 'object' || !isRumor(packet)) return { actions: [], lines: [] };
     const data = encode(status([{ identifier: 'n1', nextId: 2 }]), 'course');
     const actions = [
       { kind: 'send', data, to: event.from } as const,

@@ -2,7 +2,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ALL_ORIGINS, rumor, simple, status } from '../../../../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, isRumor, rumor, simple, status } from '../../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../../src/core/protocol/random.js';
 import { type NetworkObserver, NetworkObservers } from '../../../../../src/testbed/engines/network-observer.js';
 import { UdpProxy } from '../../../../../src/testbed/engines/sockets/proxy/udp-proxy.js';
@@ -77,7 +77,7 @@ const address = (proxy: UdpProxy, node: number, seenBy: number) => proxy.address
 const datagram = (id: number) => encode(rumor('a', id, 'x'.repeat(100)), 'course');
 const idOf = (bytes: Uint8Array) => {
   const packet = decode(bytes, 'course');
-  return typeof packet !== 'string' && packet.kind === 'rumor' ? packet.id : undefined;
+  return typeof packet !== 'string' && isRumor(packet) ? packet.id : undefined;
 };
 
 describe('UdpProxy with a protocol that identifies nodes by address', () => {

@@ -1,0 +1,84 @@
+// The entries of the message log, and the summary by which the log and its storage index an entry.
+
+import type { Content } from '../protocol/content.js';
+import type { GapReason } from '../protocol/events.js';
+import { type MessageRumor, messageSize, type RouteRumor } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+
+/**
+ * An entry of the message log. Code that shows entries to users must read them through log-reader.ts.
+ *
+ * @typeParam From How the entry refers to a peer. Storage uses the peer's address.
+ */
+export type LogEntry<From = Peer> = Acceptance<From> &
+  (
+    | { readonly kind: 'message'; readonly message: Message }
+    /** A message that repeats a request that is already in the log. Peers receive the message, but users do not. */
+    | { readonly kind: 'retry'; readonly message: MessageRumor }
+    | { readonly kind: 'gap'; readonly origin: string; readonly gap: SkippedRange }
+  );
+
+/**
+ * What a node writes to its disk: the log entries and its own route rumors. A route rumor has no position in the log.
+ * It is written only so that its ID is not reused after a restart.
+ */
+export type DurableEntry<From = Peer> =
+  | LogEntry<From>
+  | (Acceptance<From> & { readonly kind: 'route'; readonly rumor: RouteRumor });
+
+interface Acceptance<From> {
+  /** The peer that delivered the message or caused the gap, or undefined if this node published the message. */
+  readonly receivedFrom: From | undefined;
+  /** Time at which the node appended the entry, in monotonic milliseconds. */
+  readonly at: number;
+}
+
+/** Anything that a node delivers to its users. */
+export type Message = MessageRumor | UnnumberedMessage;
+
+/** A private message or a message of simple mode. These messages have no IDs and are not replicated. */
+interface UnnumberedMessage {
+  readonly kind: 'private' | 'simple';
+  readonly origin: string;
+  readonly content: Content;
+  /** Name of the recipient of a private message. */
+  readonly destination: string | undefined;
+}
+
+/** A range of one origin's rumors that a node has skipped and will never deliver. */
+export interface SkippedRange {
+  readonly firstId: number;
+  /** The last skipped ID (inclusive). */
+  readonly lastId: number;
+  readonly reason: GapReason;
+}
+
+/** The kinds of entries that users see. */
+export type LogEntryKind = Message['kind'] | 'gap';
+
+/** The properties of an entry that are needed without its payload. A retry is summarized like any other rumor. */
+export interface EntrySummary {
+  readonly kind: LogEntryKind | 'route';
+  readonly origin: string;
+  /** The first rumor ID that the entry accounts for. It differs from `id` only for a gap. */
+  readonly firstId: number;
+  /** The rumor ID, the last skipped ID of a gap, or 0 for private and simple messages. */
+  readonly id: number;
+  /** The topic, or an empty string if the entry has none. */
+  readonly topic: string;
+  /** Number of bytes that count toward the size limit of the log (see `messageSize`). */
+  readonly size: number;
+}
+
+export function summarize(entry: DurableEntry<unknown>): EntrySummary {
+  if (entry.kind === 'gap')
+    return { kind: 'gap', origin: entry.origin, firstId: entry.gap.firstId, id: entry.gap.lastId, topic: '', size: 0 };
+  if (entry.kind === 'route') {
+    const { origin, id } = entry.rumor;
+    return { kind: 'route', origin, firstId: id, id, topic: '', size: 0 };
+  }
+  const { message } = entry;
+  const { kind, origin, content } = message;
+  const id = message.kind === 'rumor' ? message.id : 0;
+  return { kind, origin, firstId: id, id, topic: content.attributes.topic, size: messageSize(message) };
+}
