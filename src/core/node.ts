@@ -59,7 +59,7 @@ import {
   type Want,
   withoutIntroduction,
 } from './protocol/packet.js';
-import type { Random } from './protocol/random.js';
+import type { Random, SecureRandom } from './protocol/random.js';
 import type { Settings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
 import { hasValidEpochs, validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
@@ -655,6 +655,12 @@ export interface NodeOptions {
   readonly name: string;
   readonly settings: Settings;
   readonly random: Random;
+  /**
+   * The source of values that must be unpredictable or unique across runs. A real host must pass a cryptographically
+   * secure source. A simulation passes `seeded` to derive the values from `random`, which must then differ between the
+   * runs of a node.
+   */
+  readonly secureRandom: SecureRandom | 'seeded';
   readonly outbox: Outbox;
   /** Whether the node runs in simple mode instead of gossiping. */
   readonly simple: boolean;
@@ -663,11 +669,6 @@ export interface NodeOptions {
   readonly peers: PeerList;
   /** Name of the node's cluster. If unset, the node stays compatible with the EPFL course (CS-438). */
   readonly cluster?: string | undefined;
-  /**
-   * The epoch of this run in a cluster, as 16 lowercase hexadecimal digits. The default is derived from `random`, which
-   * suits only emulated nodes. A real host must use a secure source, because a node may restart with the same seed.
-   */
-  readonly epoch?: string | undefined;
   /** Converts monotonic time to Unix time, in milliseconds. Used only in a cluster. Defaults to virtual time. */
   readonly toWall?: ((at: number) => number) | undefined;
   /** Whether the node tracks stalled replication for `listStalls`. Default: true. */
@@ -702,20 +703,15 @@ interface ClusterIdentity {
   previousOrigin: string | undefined;
 }
 
-function clusterIdentityOf({
-  cluster,
-  name,
-  epoch,
-  random,
-  now,
-  storage,
-  toWall = toVirtualWall,
-}: NodeOptions): ClusterIdentity | undefined {
+function clusterIdentityOf(
+  { cluster, name, now, storage, toWall = toVirtualWall }: NodeOptions,
+  context: Pick<Context, 'secureRandom'>,
+): ClusterIdentity | undefined {
   if (cluster === undefined) return undefined;
   validateClusterNodeName(name);
   return {
     cluster,
-    origin: joinOrigin(name, epoch ?? drawEpoch(random.fork(`epoch at ${now}`))),
+    origin: joinOrigin(name, drawEpoch(context.secureRandom(`epoch at ${now}`))),
     toWall,
     startTime: toWall(now),
     previousOrigin: storage?.restored.lastOwnOrigin,
@@ -732,6 +728,8 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   readonly name: string;
   now: number;
   readonly random: Random;
+  /** The host's secure source. Emulated nodes do not have the field, which keeps large networks small. */
+  declare private readonly secureSource: SecureRandom | undefined;
   readonly settings: Settings;
   /** The state that exists only in a cluster. One field keeps the nodes of large emulated networks small. */
   private readonly identity: ClusterIdentity | undefined;
@@ -753,7 +751,8 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.name = options.name;
     this.now = options.now;
     this.random = options.random;
-    this.identity = clusterIdentityOf(options);
+    if (options.secureRandom !== 'seeded') this.secureSource = options.secureRandom;
+    this.identity = clusterIdentityOf(options, this);
     const { storage } = options;
     this.host = options.outbox;
     this.gate = storage && new DurabilityGate(this.origin, options.outbox, storage.log);
@@ -799,6 +798,10 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
 
   get wallStartTime(): number {
     return this.identity?.startTime ?? 0;
+  }
+
+  secureRandom(purpose: string): SecureRandom {
+    return this.secureSource ?? this.random.fork(purpose);
   }
 
   /** Returns the cluster fields of this node's next rumor, or undefined outside a cluster. */

@@ -14,7 +14,7 @@ import type { Peer } from '../core/protocol/context.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
 import { Capability, type Packet } from '../core/protocol/packet.js';
-import type { Random } from '../core/protocol/random.js';
+import type { Random, SecureRandom } from '../core/protocol/random.js';
 import { type Bundle, decode, encodedSize, isPathPacket, type PathPacket } from './codec.js';
 import { Reassembler, splitPacket } from './fragments.js';
 import { type PathProbe, pathProbe } from './message-format.js';
@@ -58,6 +58,7 @@ class ProbedSize {
 export class PathLayer {
   private readonly paths = new WeakMap<Peer, readonly ProbedSize[]>();
   private readonly random: Random;
+  private readonly probeIds: SecureRandom;
   /** Validated peers have their own buffer, so that datagrams from spoofed addresses cannot evict their fragments. */
   private readonly validated: Reassembler<Peer>;
   private readonly unvalidated: Reassembler<Peer>;
@@ -69,6 +70,7 @@ export class PathLayer {
   ) {
     const onLimit = (name: LimitName): void => node.context.outbox.onLimit?.(name);
     this.random = node.context.random.fork('paths');
+    this.probeIds = node.context.secureRandom('probes');
     this.validated = new Reassembler('bufferedFragments', onLimit);
     this.unvalidated = new Reassembler('unvalidatedFragments', onLimit);
   }
@@ -130,7 +132,7 @@ export class PathLayer {
     size.attempts++;
     size.dueAt =
       now + Math.min(PROBE_INTERVAL_MS * 2 ** Math.max(0, size.attempts - FAST_PROBES), MAX_PROBE_INTERVAL_MS);
-    size.id ??= this.random.next();
+    size.id ??= this.probeIds.next();
     const overhead = encodedSize(pathProbe(size.id, PADDING.subarray(0, size.bytes))) - size.bytes;
     this.transmit(pathProbe(size.id, PADDING.subarray(0, size.bytes - overhead)), to);
   }

@@ -219,6 +219,7 @@ function idleNode(): Node {
     name: 'ann',
     settings: DEFAULT_SETTINGS,
     random: new Random(1),
+    secureRandom: 'seeded',
     outbox,
     simple: false,
     now: 0,

@@ -80,7 +80,7 @@ describe('deterministic modules', () => {
         const outbox = { send: (packet) => sent.push(packet), wants: () => false, emit() {} };
         const peer = { host: '127.0.0.1', port: 5001 };
         const node = new Node({
-          name: 'Ann', settings: DEFAULT_SETTINGS, random: new Random(1), outbox, simple: false, isSelf: () => false,
+          name: 'Ann', settings: DEFAULT_SETTINGS, random: new Random(1), secureRandom: 'seeded', outbox, simple: false, isSelf: () => false,
           address: '127.0.0.1:5000', peers: [peer], now: 0,
         });
         node.advanceTo(1000).publish('hello');

@@ -16,7 +16,7 @@ import {
   type Want,
   want,
 } from '../../src/core/protocol/packet.js';
-import { Random } from '../../src/core/protocol/random.js';
+import { Random, type SecureRandom } from '../../src/core/protocol/random.js';
 import { type SettingName, settings } from '../../src/core/protocol/settings.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
 import { encodedSize } from '../../src/wire/codec.js';
@@ -39,6 +39,7 @@ export interface NodeHarnessOptions {
   readonly memory?: number | undefined;
   readonly fileHost?: NodeOptions['fileHost'];
   readonly epoch?: string | undefined;
+  readonly secureRandom?: SecureRandom;
   readonly storage?: OpenedLog;
   readonly membership?: NodeOptions['membership'];
 }
@@ -67,6 +68,13 @@ export function vector(...entries: readonly (string | number)[]): Status {
   const wants: Want[] = [];
   for (let at = 0; at < entries.length; at += 2) wants.push(want(entries[at] as string, entries[at + 1] as number));
   return status(wants);
+}
+
+/** Returns a source whose first two words form `epoch`, which is the first value that a cluster node draws. */
+function startingWithEpoch(epoch: string): SecureRandom {
+  const words = [epoch.slice(0, 8), epoch.slice(8)].map((digits) => Number.parseInt(digits, 16));
+  const rest = new Random(0).fork(epoch);
+  return { next: () => words.shift() ?? rest.next(), below: (n) => rest.below(n) };
 }
 
 /**
@@ -98,11 +106,11 @@ export class NodeHarness {
         ...options.settings,
       }),
       random: new Random(options.seed ?? 1),
+      secureRandom: options.secureRandom ?? (options.epoch === undefined ? 'seeded' : startingWithEpoch(options.epoch)),
       fileHost: options.fileHost,
       outbox,
       simple: options.simple ?? false,
       cluster: options.cluster,
-      epoch: options.epoch,
       strategy: options.strategy,
       address: '10.0.0.1:5000',
       peers: options.peers ?? [],

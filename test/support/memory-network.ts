@@ -233,6 +233,7 @@ export class MemoryNode {
       settings: settings(changes ?? {}),
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),
+      secureRandom: 'seeded',
       address: `${address.host}:${address.port}`,
       now: network.now,
       counters: this.counters,

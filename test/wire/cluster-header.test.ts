@@ -28,6 +28,7 @@ function deliver(cluster: string | undefined, datagram: Uint8Array) {
     settings: settings({}),
     simple: false,
     random: new Random(1),
+    secureRandom: 'seeded',
     address: '10.0.0.1:5000',
     peers: [],
     isSelf: () => false,

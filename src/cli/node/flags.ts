@@ -236,7 +236,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'seed',
       placeholder: 'NUMBER',
-      description: "seed for the node's random number generator (default: random)",
+      description: "seed for random choices such as peer selection; secrets and IDs do not depend on it (default: random)",
     },
     {
       name: 'allow-attach',

@@ -7,6 +7,7 @@ import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Fingerprints, fingerprintPacket, type RangeFingerprint, type StatusContent } from '../protocol/packet.js';
+import type { SecureRandom } from '../protocol/random.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexOfOriginAfter } from '../rumors/version-vector.js';
 
@@ -26,6 +27,7 @@ interface NameRange {
  * Invariant: each reply covers smaller ranges than the packet that triggered it, so every exchange terminates.
  */
 export class Reconciliation {
+  private salts: SecureRandom | undefined;
   private readonly fingerprinter: VectorFingerprinter;
   /**
    * Bytes that each peer has used of its reply budget in the current anti-entropy period. A peer is charged for the
@@ -41,7 +43,8 @@ export class Reconciliation {
   /** Starts reconciling with a peer by sending it a fingerprint (hash) of the full version vector. */
   start(peer: Peer): void {
     const { context, vector } = this.parts;
-    const salt = context.random.next();
+    this.salts ??= context.secureRandom('salts');
+    const salt = this.salts.next();
     const whole = this.describe('', undefined, this.fingerprinter.find('', undefined), salt);
     context.outbox.send(fingerprintPacket({ salt, ranges: [whole] }, vector.capabilities), peer);
   }

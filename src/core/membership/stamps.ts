@@ -11,6 +11,9 @@ import { MIN_STAMP } from '../protocol/link-packet.js';
 /** Resolution of stamps, in milliseconds. The short stamps of keepalives wrap around after almost six hours. */
 export const STAMP_TICK_MS = 10;
 
+/** Length of the secret from which the offsets are derived, in 32-bit words. */
+const SECRET_WORDS = 4;
+
 /** Creates and checks the stamps of one node. */
 export class Stamps {
   private readonly secret: string;
@@ -20,9 +23,8 @@ export class Stamps {
     private readonly context: Context,
     private readonly connections: Connections,
   ) {
-    const random = context.random.fork('stamps');
-    // The origin contains the epoch, so a node that restarts with the same seed has different stamps.
-    this.secret = `${random.next()} ${random.next()} ${context.origin}`;
+    const random = context.secureRandom('stamps');
+    this.secret = Array.from({ length: SECRET_WORDS }, () => random.next()).join(' ');
     this.startedAt = context.now;
   }
 

@@ -25,7 +25,7 @@ import {
   withoutIntroduction,
 } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
-import type { Random } from '../protocol/random.js';
+import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { RateLimiter } from './rate-limiter.js';
 
@@ -68,7 +68,7 @@ export class AmplificationLimiter {
     LIMITS.unvalidatedBlockRate * BLOCK_BURST_SECONDS,
   );
   private readonly greetings = new RateLimiter(LIMITS.unvalidatedGreetingRate, LIMITS.unvalidatedGreetingRate);
-  private random: Random | undefined;
+  private random: SecureRandom | undefined;
 
   constructor(
     private readonly context: Context,
@@ -219,7 +219,7 @@ export class AmplificationLimiter {
     const { now } = this.context;
     const budget = this.budgets.get(peer);
     if (budget === undefined || now - budget.challengedAt < this.settings.ackTimeout) return undefined;
-    this.random ??= this.context.random.fork('challenges');
+    this.random ??= this.context.secureRandom('challenges');
     if (budget.challenge === 0) budget.challenge = Math.max(MIN_CHALLENGE, 1 + this.random.below(MAX_CHALLENGE));
     return budget.challenge;
   }

@@ -5,7 +5,7 @@ import type { DropReason, EventKind, NodeEvent } from './events.js';
 import type { LimitName } from './limits.js';
 import type { Packet, UnicastPacket } from './packet.js';
 import type { Peer } from './peer.js';
-import type { Random } from './random.js';
+import type { Random, SecureRandom } from './random.js';
 import type { Timers } from './timers.js';
 
 export type { Connections, Peer, PeerList } from './peer.js';
@@ -50,7 +50,13 @@ export interface Context {
   readonly origin: string;
   /** Current monotonic time, in milliseconds. The value is constant while the node handles one input. */
   readonly now: number;
+  /** The seeded generator for choices that an attacker may predict, such as peer selection and jitter. */
   readonly random: Random;
+  /**
+   * Returns the source for values that must be unpredictable or unique across runs. Call this method once per `purpose`
+   * and keep the result, because in a simulation a second call can return the same sequence again.
+   */
+  secureRandom(purpose: string): SecureRandom;
   readonly timers: Timers;
   readonly outbox: GuardedOutbox;
 }

@@ -5,7 +5,7 @@
 
 import { invalidRequest, PeersterError } from './errors.js';
 import { LIMITS } from './limits.js';
-import type { Random } from './random.js';
+import type { SecureRandom } from './random.js';
 import { utf8Length } from './utf8.js';
 
 /** The ASCII unit separator. */
@@ -67,8 +67,8 @@ export function hasInvalidEpoch(origin: string, isInCluster: boolean): boolean {
   return at === 0 || (at > 0 && !isEpoch(origin.slice(at + 1)));
 }
 
-/** Draws a reproducible epoch for an emulated node. A real node must use a secure source instead. */
-export function drawEpoch(random: Random): string {
+/** Draws the epoch for a new run of a node. */
+export function drawEpoch(random: SecureRandom): string {
   return [random.next(), random.next()].map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 

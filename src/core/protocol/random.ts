@@ -1,4 +1,10 @@
 /**
+ * A source of values that must be unpredictable or unique across runs, such as challenges, epochs and packet IDs. On a
+ * real host, the source is cryptographically secure and does not depend on the seed.
+ */
+export type SecureRandom = Pick<Random, 'next' | 'below'>;
+
+/**
  * A deterministic pseudorandom number generator (xoroshiro64**, Blackman and Vigna 2018). The state is only two words,
  * so every emulated node can have its own generator. The output is not cryptographically secure.
  */

@@ -495,7 +495,7 @@ export class RumorStore {
 
   private isRetry(message: MessageRumor): boolean {
     if (this.epochs === undefined || !message.cluster?.requestId) return false;
-    this.retries ??= new RetryFilter(this.log, this.context.random.fork('retries').next());
+    this.retries ??= new RetryFilter(this.log, this.context.secureRandom('retries').next());
     return this.retries.add(message);
   }
 }

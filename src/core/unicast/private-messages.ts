@@ -9,7 +9,7 @@ import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MemberState } from '../protocol/member.js';
 import { type PrivateMessage, privateMessage } from '../protocol/packet.js';
-import type { Random } from '../protocol/random.js';
+import type { SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import type { MessageLog } from '../rumors/log.js';
 
@@ -23,7 +23,7 @@ interface MessageRouter extends PacketRouter {
 /** Sends and receives the private messages of one node. */
 export class PrivateMessenger {
   private duplicates: DuplicateFilter | undefined;
-  private idRandom: Random | undefined;
+  private idRandom: SecureRandom | undefined;
 
   constructor(
     private readonly context: Context,
@@ -37,9 +37,9 @@ export class PrivateMessenger {
    * if the destination is a member that has failed or left.
    */
   send(text: string, destination: string): number {
-    const { outbox, name, random } = this.context;
+    const { outbox, name } = this.context;
     if (outbox.wants('client')) outbox.emit({ kind: 'client', content: createContent(text), destination });
-    this.idRandom ??= random.fork('private');
+    this.idRandom ??= this.context.secureRandom('private');
     const id = 1 + this.idRandom.below(MAX_ID);
     const state = this.router.memberStateOf(destination);
     if (state === 'failed' || state === 'left' || !this.router.hasRoute(destination))

@@ -29,7 +29,7 @@ import { LIMITS } from '../protocol/limits.js';
 import type { MemberState } from '../protocol/member.js';
 import { Capability, type RouteAck, RouteOutcome, routeAck, type UnicastPacket } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
-import type { Random } from '../protocol/random.js';
+import type { SecureRandom } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
 import { isValidName } from '../protocol/validation.js';
 import { DuplicateFilter } from './private-messages.js';
@@ -97,7 +97,7 @@ export class RouteRepair implements PacketRouter, Timer {
   private readonly roundTrips = new Map<string, number>();
   /** The private messages that were passed to nodes without this extension, which cannot detect duplicates. */
   private readonly handedOver = new DuplicateFilter();
-  private random: Random | undefined;
+  private random: SecureRandom | undefined;
 
   constructor(
     private readonly parts: RoutingComponents,
@@ -408,7 +408,7 @@ export class RouteRepair implements PacketRouter, Timer {
   }
 
   private newId(): number {
-    this.random ??= this.parts.context.random.fork('routes');
+    this.random ??= this.parts.context.secureRandom('routes');
     return 1 + this.random.below(2 ** 32 - 1);
   }
 

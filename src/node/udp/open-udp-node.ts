@@ -101,7 +101,10 @@ export interface UdpNodeOptions extends ClusterOptions {
    * option is set, `join` lists addresses of these connections, which are not resolved.
    */
   readonly connections?: Connections | undefined;
-  /** Seed for the node's random choices. Defaults to a random seed. */
+  /**
+   * Seed for the node's random choices, such as peer selection. Secrets and unique IDs do not depend on it. Defaults to
+   * a random seed.
+   */
   readonly seed?: number | undefined;
   /**
    * Memory budget of the node, in bytes. Defaults to the memory available to the process. A smaller budget retains

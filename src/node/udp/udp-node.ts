@@ -12,7 +12,7 @@
 // Invariant: all code that changes the node requests a flush. Otherwise, outgoing packets would wait for the next
 // datagram.
 
-import { randomBytes } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
 import type { Node, NodeOptions, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -349,7 +349,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       peers,
       fileHost: () => this.fileStore,
       random: new Random(seed),
-      epoch: randomBytes(8).toString('hex'),
+      secureRandom: { next: () => randomInt(2 ** 32), below: (n) => randomInt(n) },
       toWall: (at) => this.clock.toWall(at),
       address: info.gossipAddress,
       now: this.clock.now(),

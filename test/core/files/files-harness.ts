@@ -53,6 +53,7 @@ export class FilesHarness {
         return clock();
       },
       random: new Random(1),
+      secureRandom: (purpose) => new Random(1).fork(purpose),
       timers: this.timers,
       outbox,
     };

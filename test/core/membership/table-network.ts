@@ -62,6 +62,7 @@ export class TableNetwork {
       },
       wallStartTime: VIRTUAL_EPOCH_MS + this.now,
       random: this.random,
+      secureRandom: () => this.random,
       settings: this.settings,
       timers: new Timers(),
       outbox: {

@@ -46,6 +46,7 @@ class Target {
       name: NAME,
       settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
       random: new Random(SEED),
+      secureRandom: 'seeded',
       simple: false,
       address: '10.0.0.1:5000',
       peers: [],

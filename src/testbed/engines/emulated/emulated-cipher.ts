@@ -6,7 +6,7 @@
 
 import { bytesEqual } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
-import type { Random } from '../../../core/protocol/random.js';
+import type { SecureRandom } from '../../../core/protocol/random.js';
 import {
   type Aead,
   CLUSTER_KEY_BYTES,
@@ -19,7 +19,7 @@ import { allocateDatagram } from '../../../wire/slab.js';
 const KEYS = [new Uint8Array(CLUSTER_KEY_BYTES)];
 
 /** Returns the encryption options of an emulated node. `random` must differ between the runs of a node. */
-export function emulateEncryption(random: Random): EncryptionOptions {
+export function emulateEncryption(random: SecureRandom): EncryptionOptions {
   return {
     keys: KEYS,
     crypto: {

@@ -241,6 +241,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       address: `virtual:${index}`,
       now: this.now,
       random: deriveNodeRandom(this.seeds, name, instance),
+      secureRandom: 'seeded',
       peers: createPeerList(index, this.links, this.nodes.peers),
       isSelf: this.isCurrent,
       outbox: this,

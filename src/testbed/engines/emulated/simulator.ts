@@ -250,7 +250,7 @@ export abstract class Simulator implements Outbox {
     let layer = this.encryptionLayers.get(core);
     if (layer !== undefined) return layer;
     layer = new EncryptionLayer(core.context, {
-      ...emulateEncryption(core.context.random.fork('encryption')),
+      ...emulateEncryption(core.context.secureRandom('encryption')),
       cluster: core.cluster as string,
       address: formatAddress(this.peer(this.current)),
       transmit: (datagram, to, content) => this.transmit(datagram, to, datagram.length, content),
