@@ -37,7 +37,7 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
   // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
   const address = (index: number): string => `${HOST}:${ports[index]}`;
-  const settings: Partial<Settings> = { extensions };
+  const settings: Partial<Settings> = { extensions: extensions === 1 };
   const directory = data ? makeDirectory() : undefined;
   const clusterKey = options.cluster === 'encrypted' ? join(makeDirectory(), 'cluster.key') : undefined;
   if (clusterKey !== undefined) createClusterKeyFile(clusterKey);

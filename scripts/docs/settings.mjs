@@ -7,9 +7,13 @@ const formatNumber = (number) =>
   Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
 /** @param {[string, import('../../src/core/protocol/settings.js').SettingDefinition]} entry */
-function settingRow([name, { unit, description, default: value, min, max, strategy }]) {
+function settingRow([name, definition]) {
+  const { type, description, default: value, strategy } = definition;
+  const kind = type === 'integer' ? `${type} (${definition.unit})` : type;
+  const range =
+    type === 'boolean' ? 'true or false' : `${formatNumber(definition.min)} to ${formatNumber(definition.max)}`;
   const note = strategy === undefined ? '' : ` Applies only with \`strategy: ${strategy}\`.`;
-  return `| \`${name}\` | ${formatNumber(value)} | ${unit} | ${formatNumber(min)} to ${formatNumber(max)} | ${description}${note} |`;
+  return `| \`${name}\` | ${formatNumber(value)} | ${kind} | ${range} | ${description}${note} |`;
 }
 
 /** Extracts the doc comment of each limit from `source`, keyed by the limit's name. */
@@ -120,10 +124,20 @@ export async function settingsReference() {
 ## Settings
 
 Settings are the protocol parameters that you can change, with \`peerster node -set=NAME=VALUE\` or under \`settings\` in a
-network file. The GetNode RPC returns the values that a node uses. Durations and sizes also accept a [unit](units.md),
-for example \`ackTimeout=1.5s\` or \`maxBundleBytes=8KiB\`.
+network file. The GetNode RPC returns the values that a node uses.
 
-| Name | Default | Unit | Range | Description |
+| Type | Values |
+| --- | --- |
+| boolean | \`true\` or \`false\`, or 1 or 0. |
+| integer | A whole number: a count, a rate per second or a factor. |
+| duration | Whole milliseconds, or a number with a [unit](units.md) such as \`1.5s\`, which is rounded to milliseconds. |
+| size | Whole bytes, or a number with a [unit](units.md) such as \`8KiB\`, which is rounded to bytes. |
+| probability | A fraction such as \`0.2\`, or a percentage such as \`20%\`. |
+
+Units and percentages apply to flags and network files. The library takes numbers and booleans. The gRPC API and the
+stdio protocol carry every setting as a number, with 1 for true and 0 for false.
+
+| Name | Default | Type | Range | Description |
 | --- | --: | --- | --- | --- |
 ${Object.entries(SETTING_DEFINITIONS).map(settingRow).join('\n')}
 

@@ -536,9 +536,9 @@ export class EmbeddedNode implements AsyncDisposable {
 /**
  * Returns the default settings with `overrides` applied. docs/reference/settings.md lists the settings.
  *
- * @throws {PeersterError} `INVALID_SETTING` if a name is unknown or a value is out of range.
+ * @throws {PeersterError} `INVALID_SETTING` if a name is unknown, or a value has the wrong type or is out of range.
  */
-export function resolveSettings(overrides: Partial<Record<string, number>>): Settings {
+export function resolveSettings(overrides: Partial<Record<string, number | boolean>>): Settings {
   return withPublicErrors(() => settings(overrides));
 }
 

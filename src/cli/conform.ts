@@ -40,6 +40,7 @@ import {
   type ProgramInterface,
   UNSUPPORTED_COURSE_MESSAGE,
 } from '../testbed/scenario/programs/external-program.js';
+import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
 import { splitFailureMessage } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
@@ -291,7 +292,7 @@ export function parseProfile(text: string): CourseProfile {
       throw new InvalidArgumentError(
         'must be 2018, 2019, a number of seconds up to 3600, or a list such as ack=1,anti-entropy=10',
       );
-    times[name as keyof typeof times] = 1_000 * Number(seconds);
+    times[name as keyof typeof times] = roundToMilliseconds(1_000 * Number(seconds));
   }
   return { ack: times.ack, antiEntropy: times['anti-entropy'] };
 }

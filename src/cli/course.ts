@@ -15,6 +15,7 @@ import { formatLogLine } from '../node/logging/log-line.js';
 import { replaceFile } from '../node/storage/partial-files.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import { whenAborted } from '../node/when-aborted.js';
+import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
 import { VERSION } from '../version.js';
 import { commanderCommand, integerParser, parseFraction } from './commander-command.js';
 import { type LogFormatter, runAsDaemon } from './daemon.js';
@@ -91,7 +92,7 @@ export const courseCommand = commanderCommand((io: Io) =>
 function durationOption(flag: string, description: string, value: string): Option {
   const parse = (text: string): number => {
     try {
-      return parseGoDuration(text);
+      return roundToMilliseconds(parseGoDuration(text));
     } catch (error) {
       throw new InvalidArgumentError((error as Error).message);
     }

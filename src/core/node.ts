@@ -558,7 +558,7 @@ export class Node {
   }
 
   private receiveRouteControl(packet: RouteControlPacket, from: Peer): void {
-    if (this.settings.extensions === 0) return this.drop('unknown-kind', from);
+    if (!this.settings.extensions) return this.drop('unknown-kind', from);
     this.onRouteRepairUsed(from);
     if (packet.kind === 'routeAck') return this.unicastServices?.router.onAck(packet, from);
     const reason =
@@ -602,7 +602,7 @@ export class Node {
     this.routeDiscovery?.onStatus(from);
     this.catchUp?.join?.onStatus(packet, from);
     if (packet.kind === 'pollReply') this.rumorReceiver?.epochOrder?.onPollReply(status.want, from);
-    const isExtended = this.settings.extensions !== 0;
+    const isExtended = this.settings.extensions;
     if (isExtended && packet.kind === 'history') return this.history.receive(packet.history, from);
     if (isExtended && packet.kind === 'receiptRequest') return this.replication.issuer.onRequest(packet.ranges, from);
     if (isExtended && packet.kind === 'receipt')
@@ -780,7 +780,7 @@ class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     const { originExpiry } = options.settings;
     if (options.cluster !== undefined && originExpiry > 0) this.rumors.startExpiry(this, originExpiry);
     const { extensions } = options.settings;
-    this.vector = new LocalVersionVector(this.rumors, extensions === 0 ? 0 : STANDARD_CAPABILITIES | capabilities);
+    this.vector = new LocalVersionVector(this.rumors, extensions ? STANDARD_CAPABILITIES | capabilities : 0);
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
   }
 

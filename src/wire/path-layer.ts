@@ -115,7 +115,7 @@ export class PathLayer {
    */
   receive(packet: PathPacket, from: Peer): ReassembledPacket | DropReason | undefined {
     const { node } = this;
-    if (node.settings.extensions === 0) return 'unknown-kind';
+    if (!node.settings.extensions) return 'unknown-kind';
     if (packet.kind === 'pathProbe') return this.onProbe(packet, from);
     const bytes = (node.isValidated(from) ? this.validated : this.unvalidated).add(packet, from, node.context.now);
     if (!(bytes instanceof Uint8Array)) return bytes;

@@ -228,7 +228,9 @@ describe('peerster node flags', () => {
     ],
     ['-set=coin', /invalid -set value "coin": must be NAME=VALUE/],
     ['-set=coin=many', /invalid coin value "many": must be a fraction between 0 and 1, for example 0.2 or 20%/],
-    ['-set=sendWindow=80%', /invalid sendWindow value "80%": must be a number between 1 and 1024/],
+    ['-set=sendWindow=80%', /invalid sendWindow value "80%": must be an integer between 1 and 1024/],
+    ['-set=hopLimit=2.5', /invalid hopLimit value "2.5": must be an integer between 1 and/],
+    ['-set=extensions=0.5', /invalid extensions value "0.5": must be true or false/],
     ['-log-level=loud', /must be one of error, warn, info, debug/],
     ['-log-format=xml', /must be one of pretty, json/],
   ])('peerster node rejects the invalid flag %s', (argument, message) => {

@@ -103,7 +103,7 @@ describe('peerster network run', () => {
       'coin=0.9',
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering',
     ],
-    ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration between'],
+    ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration in whole milliseconds between'],
   ])('network run rejects --set %s with status 2 before running anything', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', PASSING_NETWORK), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);

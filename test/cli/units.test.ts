@@ -134,3 +134,13 @@ describe('units', () => {
     expect(['delay_us', 'delay_s', 'delay_min'].map(isLinkAttribute)).toEqual([true, true, false]);
   });
 });
+
+test('a boolean setting accepts true, false, 1 and 0 as text', () => {
+  expect(['true', '1', 'false', '0'].map((text) => parseSetting('extensions', text))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
+  expect(() => parseSetting('fanOut', 'true')).toThrow('must be an integer');
+});

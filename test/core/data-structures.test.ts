@@ -103,7 +103,12 @@ describe('settings', () => {
     expect(settings({ coin: 0.25 })).toEqual({ ...DEFAULT_SETTINGS, coin: 0.25 });
   });
 
-  test.each(SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name]] as const))(
+  const numeric = SETTING_NAMES.flatMap((name) => {
+    const definition = SETTING_DEFINITIONS[name];
+    return definition.type === 'boolean' ? [] : [[name, definition] as const];
+  });
+
+  test.each(numeric)(
     'the setting %s accepts its minimum and maximum and rejects values outside that range',
     (name, { min, max }) => {
       expect(settings({ [name]: min })[name]).toBe(min);
@@ -111,6 +116,21 @@ describe('settings', () => {
       for (const value of [min - 1, max + 1, Number.NaN]) expect(() => settings({ [name]: value })).toThrow(/must be/);
     },
   );
+
+  test.each(numeric.filter(([, { type }]) => type !== 'probability'))(
+    'the setting %s rejects a fractional value',
+    (name, { min }) => {
+      expect(() => settings({ [name]: min + 0.5 })).toThrow(/must be .*(integer|whole)/);
+    },
+  );
+
+  test('settings() converts 1 and 0 to booleans, and does not convert other values', () => {
+    const values = [true, 1, false, 0].map((extensions) => settings({ extensions }).extensions);
+    expect(values).toEqual([true, true, false, false]);
+    for (const extensions of [0.5, 2]) expect(() => settings({ extensions })).toThrow('must be true or false');
+    expect(() => settings({ fanOut: true })).toThrow('invalid fanOut value true: must be an integer');
+    expect(() => settings({ coin: '1' as never })).toThrow('invalid coin value "1": must be a fraction');
+  });
 
   test('settings() rejects an unknown setting name with an error that mentions a valid name', () => {
     expect(() => settings({ coyn: 1 })).toThrow(/unknown setting "coyn".*coin/);

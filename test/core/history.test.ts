@@ -215,7 +215,7 @@ describe('history', () => {
 
 test('a joiner receives everything that a neighbor retains on disk', () => {
   const network = new Network();
-  const settings = { extensions: 1, antiEntropy: 1_000, maxLogEntries: 8 };
+  const settings = { extensions: true, antiEntropy: 1_000, maxLogEntries: 8 };
   const ann = new StorageHarness(new TestLogDisk(), { seed: 1, settings });
   for (let count = 0; count < 200; count++) {
     ann.node.publish(`message ${count} `.repeat(40));

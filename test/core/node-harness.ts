@@ -17,7 +17,7 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import { Random, type SecureRandom } from '../../src/core/protocol/random.js';
-import { type SettingName, settings } from '../../src/core/protocol/settings.js';
+import { type SettingName, type SettingValue, settings } from '../../src/core/protocol/settings.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { entryAt } from '../support/messages.js';
@@ -34,7 +34,7 @@ export interface NodeHarnessOptions {
   readonly cluster?: string | undefined;
   readonly strategy?: DisseminationFactory;
   readonly seed?: number;
-  readonly settings?: Partial<Record<SettingName, number>>;
+  readonly settings?: Partial<Record<SettingName, SettingValue>>;
   /** Memory budget of the node, in bytes. */
   readonly memory?: number | undefined;
   readonly fileHost?: NodeOptions['fileHost'];

@@ -310,8 +310,8 @@ describe('a flooding strategy', () => {
     expect(sent(ring, 'rumor'), 'the origin sends two rumors and every other node sends one').toBe(7);
   });
 
-  test.each([0, 1])(
-    'flooding nodes and mongering nodes in one network do not cause a broadcast storm (extensions: %i)',
+  test.each([false, true])(
+    'flooding nodes and mongering nodes in one network do not cause a broadcast storm (extensions: %s)',
     (extensions) => {
       const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions });
       ring.nodes[0]?.publish('hi');

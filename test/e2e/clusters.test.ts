@@ -47,7 +47,7 @@ describe('a node with a cluster name', () => {
     [['-cluster=a b'], 'invalid cluster name "a b"'],
     [[`-cluster=${'a'.repeat(33)}`], 'must be 1 to 32'],
     [['-cluster=red', '-simple'], 'simple mode is not supported in cluster "red"'],
-    [['-cluster=red', '-set=extensions=0'], 'extensions=0 is not supported in cluster "red"'],
+    [['-cluster=red', '-set=extensions=0'], 'extensions=false is not supported in cluster "red"'],
   ] as const)('peerster node %s is a usage error', async ([flags, error]) => {
     expect(await runCommand('node', ...flags)).toMatchObject({
       status: 2,

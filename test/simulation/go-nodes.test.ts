@@ -8,7 +8,7 @@ import { datagramsOut } from '../support/ring.js';
 import { sampleUnlessThorough } from '../support/thorough.js';
 
 const ORIGINS = 400;
-const EXTENSIONS = sampleUnlessThorough([{ extensions: 0 }, { extensions: 1 }], ({ extensions }) => extensions === 1);
+const EXTENSIONS = sampleUnlessThorough([{ extensions: false }, { extensions: true }], ({ extensions }) => extensions);
 
 /**
  * One rumor from each origin. The resulting version vector just fits in one datagram, so it is the largest that a Go
@@ -21,7 +21,7 @@ const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
 describe('the largest version vector that a Go node can send', () => {
   test('an emulated Go node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', () => {
     const network = new MemoryNetwork(1);
-    const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: 1 } });
+    const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: true } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
     go.preload(...preloadedRumors);
     expect(network.runUntil(() => ours.node.log.end === ORIGINS, 120_000)).toBe(true);

@@ -61,7 +61,7 @@ function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: bool
     name,
     index,
     peers,
-    settings: { extensions: kind === 'plain' ? 0 : 1 },
+    settings: { extensions: kind !== 'plain' },
     strategy,
   });
   return { texts: () => node.texts(), publish: (text) => void node.publish(text) };

@@ -16,8 +16,8 @@ function rate(network: MemoryNetwork, nodes: readonly MemoryNode[], seconds: num
 }
 
 const WIRES = [
-  { wire: 'the plain wire format', extensions: 0 },
-  { wire: 'the extended wire format', extensions: 1 },
+  { wire: 'the plain wire format', extensions: false },
+  { wire: 'the extended wire format', extensions: true },
 ];
 
 /** Regression tests for bugs that crash or slow down networks of reference nodes. See docs/reference/protocol.md, B. */

@@ -5,7 +5,7 @@ import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { splitOrigin } from '../../core/protocol/epoch.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
-import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
+import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings, settingUnit } from '../../core/protocol/settings.js';
 import {
   type Counters,
   type GetVersionVectorResponse,
@@ -85,7 +85,11 @@ export function getVersionVector({ control }: ReadonlyServiceContext): GetVersio
 }
 
 export function describeSettings(settings: Settings): Setting[] {
-  return SETTING_NAMES.map((name) => ({ name, value: settings[name], unit: SETTING_DEFINITIONS[name].unit }));
+  return SETTING_NAMES.map((name) => ({
+    name,
+    value: Number(settings[name]),
+    unit: settingUnit(SETTING_DEFINITIONS[name]),
+  }));
 }
 
 /** Returns a node's name, incarnation and addresses. */

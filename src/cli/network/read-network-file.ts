@@ -8,7 +8,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative, resolve } from 'node:path';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
+import { SETTING_NAMES, type Settings, type SettingValue, settings } from '../../core/protocol/settings.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
 import { type AttachedNode, mapCredentialPaths } from '../../testbed/scenario/attached-node.js';
 import {
@@ -203,13 +203,13 @@ async function applyFlags(scenario: Scenario, flags: ScenarioFlags): Promise<Sce
 
 /** The --set values, split into protocol settings and other network file overrides. */
 interface ParsedOverrides {
-  readonly settings: Readonly<Record<string, number>>;
+  readonly settings: Partial<Settings>;
   readonly overrides: readonly FileOverride[];
 }
 
 /** Parses the --set values. Throws UsageError if any of them is invalid. */
 function parseOverrides(texts: readonly string[] = []): ParsedOverrides {
-  const settings: Record<string, number> = {};
+  const settings: Record<string, SettingValue> = {};
   const overrides: FileOverride[] = [];
   for (const { name, value } of texts.map(parseOverride)) {
     const path = findOverrideKeyPath(name).join('.');

@@ -187,7 +187,7 @@ class NodeRunner {
     this.web = await this.serveWebUi(server);
     // If route rumors are enabled, wait until the node can publish, so that its first route rumor is sent before the
     // node reports that it is ready. `ready` rejects only if the node is closing.
-    if (options.settings['routeRumorInterval'] !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
+    if (options.settings.routeRumorInterval !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.announce(node, server, metrics);
     if (attachable === undefined) return;
     this.options = {

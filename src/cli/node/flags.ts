@@ -10,7 +10,12 @@ import { checkStrategyName, isStrategyName } from '../../core/dissemination/buil
 import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
 import { SIGNATURES_REMOVED } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
+import {
+  SETTING_NAMES,
+  type Settings,
+  type SettingValue,
+  validateStrategySettings,
+} from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
@@ -20,6 +25,7 @@ import { listInterfaces } from '../../node/udp/addresses/interfaces.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
+import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
 import { type Flag, type FlagGroups, type FlagValues, parseInteger, type RemovedFlags } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
@@ -236,7 +242,8 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'seed',
       placeholder: 'NUMBER',
-      description: "seed for random choices such as peer selection; secrets and IDs do not depend on it (default: random)",
+      description:
+        'seed for random choices such as peer selection; secrets and IDs do not depend on it (default: random)',
     },
     {
       name: 'allow-attach',
@@ -302,7 +309,7 @@ export interface NodeArguments
   extends Omit<UdpNodeOptions, 'connections' | 'memoryLimitBytes' | 'onDiagnostic' | 'strategy' | 'wrapSocket'> {
   readonly defaultName: string;
   readonly peers: readonly string[];
-  readonly settings: Readonly<Record<string, number>>;
+  readonly settings: Partial<Settings>;
   readonly ui: Omit<BindOptions, 'labels'>;
   /** Port of the web UI, or undefined if the web UI is disabled. */
   readonly guiPort: number | undefined;
@@ -490,15 +497,15 @@ function parseSeconds(name: string, values: FlagValues): number {
     throw new UsageError(
       `invalid -${name} value "${text}": must be between 0 and 3600 seconds, for example 10 or 500ms`,
     );
-  return Number(ms.toPrecision(12)); // Rounding removes the floating-point error of the unit conversion.
+  return roundToMilliseconds(ms);
 }
 
-function parseSettings(lists: readonly string[]): Record<string, number> {
+function parseSettings(lists: readonly string[]): Partial<Settings> {
   const pairs = lists.flatMap((list) => list.split(',')).filter((pair) => pair !== '');
   return Object.fromEntries(pairs.map(parseSettingPair));
 }
 
-function parseSettingPair(pair: string): [string, number] {
+function parseSettingPair(pair: string): [string, SettingValue] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
     throw new UsageError(`invalid -set value "${pair}": must be NAME=VALUE, for example -set=coin=80%`);

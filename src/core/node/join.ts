@@ -104,7 +104,7 @@ export class Join implements Timer {
   /** Declines the older history of one origin. Returns whether the node has skipped it immediately. */
   private decline({ identifier, nextId }: Want, from: Peer): boolean {
     const { rumors, settings } = this.parts;
-    const wantedId = nextId - Math.floor(settings.joinHistory);
+    const wantedId = nextId - settings.joinHistory;
     if (wantedId <= rumors.nextIdOf(identifier)) return false;
     const origin = this.isValidEntry(identifier, nextId) ? rumors.getOrAddOrigin(identifier, from) : undefined;
     if (origin !== undefined) this.history.decline(origin, wantedId, from);

@@ -8,12 +8,12 @@ import { Capability, type Status, type StatusContent, want } from '../protocol/p
 /** Answers a challenge, a poll or a capability query. The sender of any packet is challenged if it is unvalidated. */
 export function respondToStatus(parts: NodeComponents, packet: StatusContent, from: Peer): void {
   const { outbox } = parts.context;
-  if (parts.settings.extensions !== 0 && packet.kind === 'challenge')
+  if (parts.settings.extensions && packet.kind === 'challenge')
     outbox.send({ kind: 'challengeResponse', response: packet.challenge, status: lookUp(parts, packet.status) }, from);
-  if (parts.settings.extensions !== 0 && packet.kind === 'poll')
+  if (parts.settings.extensions && packet.kind === 'poll')
     outbox.send({ kind: 'pollReply', status: lookUp(parts, packet.status) }, from);
   challengeIfUnvalidated(parts, from);
-  if (parts.settings.extensions !== 0 && packet.kind === 'capabilityQuery')
+  if (parts.settings.extensions && packet.kind === 'capabilityQuery')
     outbox.send(parts.vector.withEntries([]), from);
 }
 

@@ -254,7 +254,7 @@ export class Peers extends PeerTable {
     if (this.limiter?.isAcknowledgedBy(withoutIntroduction(packet), from)) this.markValidated(from);
     const neighbor = this.find(from);
     if (neighbor === undefined) return;
-    const announced = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
+    const announced = this.settings.extensions ? status.capabilities & CAPABILITIES_MASK : 0;
     neighbor.capabilities = announced | this.assumedCapabilities;
     neighbor.dialect = this.assumedCapabilities === 0 ? status.dialect : 'course';
     const introduction = packet.kind === 'introduction' ? packet : undefined;
@@ -299,7 +299,7 @@ export class Peers extends PeerTable {
   /** Records a capability that a peer has demonstrated by using it. The peer's first Status may arrive much later. */
   addCapability(from: Peer, capability: number): void {
     const neighbor = this.find(from);
-    if (neighbor !== undefined && this.settings.extensions !== 0) neighbor.capabilities |= capability;
+    if (neighbor !== undefined && this.settings.extensions) neighbor.capabilities |= capability;
   }
 
   /** Returns whether a peer has announced a capability. */

@@ -46,8 +46,8 @@ export function validateClusterMember(
     throw invalidSetting(
       `simple mode is not supported in cluster "${cluster}" because simple messages are not replicated; use another strategy or remove the cluster name`,
     );
-  if (extensions === 0)
+  if (extensions === false)
     throw invalidSetting(
-      `extensions=0 is not supported in cluster "${cluster}" because clusters rely on the protocol extensions; remove the setting or the cluster name`,
+      `extensions=false is not supported in cluster "${cluster}" because clusters rely on the protocol extensions; remove the setting or the cluster name`,
     );
 }

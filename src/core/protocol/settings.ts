@@ -1,25 +1,35 @@
 // The configurable protocol parameters. Flags, network files and docs/reference/settings.md are all derived from
 // `SETTING_DEFINITIONS`. See limits.ts for the limits that users cannot change.
 
-import { invalidSetting, PeersterError, SIGNATURES_REMOVED } from './errors.js';
+import { invalidSetting, SIGNATURES_REMOVED } from './errors.js';
 import { LIMITS } from './limits.js';
 
-/** The unit, default and valid range of a protocol setting. */
-export interface SettingDefinition {
-  readonly unit: string;
+/**
+ * The type, default and valid range of a protocol setting.
+ *
+ * - `boolean`: true or false. The numbers 1 and 0 are also accepted, because the gRPC API carries settings as numbers.
+ * - `integer`: a count, a rate per second or a factor, measured in `unit`.
+ * - `duration`: whole milliseconds.
+ * - `size`: whole bytes.
+ * - `probability`: a probability or another fraction between 0 and 1. Only this type allows fractional values.
+ */
+export type SettingDefinition = {
   /** User documentation, which appears in docs/reference/settings.md and in the JSON schema of network files. */
   readonly description: string;
-  readonly default: number;
-  readonly min: number;
-  readonly max: number;
   /** The only dissemination strategy that uses this setting. Undefined if the setting applies to every strategy. */
   readonly strategy?: string;
-}
+} & (
+  | { readonly type: 'boolean'; readonly default: boolean }
+  | ({ readonly default: number; readonly min: number; readonly max: number } & (
+      | { readonly type: 'integer'; readonly unit: string }
+      | { readonly type: 'duration' | 'size' | 'probability' }
+    ))
+);
 
 /** Every protocol setting, by name. Durations are in milliseconds. */
 export const SETTING_DEFINITIONS = {
   ackTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time to wait for a Status that acknowledges a rumor. ' +
       'If the timeout expires during rumor mongering, the node flips the coin. ' +
@@ -31,7 +41,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   coin: {
-    unit: 'probability',
+    type: 'probability',
     description:
       'Probability that a node sends a rumor to another peer after an acknowledgment or a timeout. ' +
       'With a higher value, rumors reach more nodes without anti-entropy, but nodes receive more duplicates.',
@@ -41,6 +51,7 @@ export const SETTING_DEFINITIONS = {
     strategy: 'mongering',
   },
   fanOut: {
+    type: 'integer',
     unit: 'peers',
     description:
       'Number of random peers to which a node first sends each new rumor. ' +
@@ -51,7 +62,7 @@ export const SETTING_DEFINITIONS = {
     strategy: 'mongering',
   },
   antiEntropy: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Interval between anti-entropy exchanges, in which a node sends its Status to a random peer. ' +
       'With a lower value, nodes recover from packet loss sooner, but an idle network carries more traffic. ' +
@@ -61,7 +72,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   antiEntropyJitter: {
-    unit: 'fraction',
+    type: 'probability',
     description:
       'Maximum fraction by which each anti-entropy interval is randomly lengthened or shortened. ' +
       'Jitter keeps nodes from sending in synchronized bursts, but makes the repair time less predictable.',
@@ -70,7 +81,7 @@ export const SETTING_DEFINITIONS = {
     max: 0.9,
   },
   earlyStatusDelay: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Maximum random delay before a node sends an early Status. ' +
       'After a node stops mongering a rumor, it sends an early Status to a few neighbors that may have missed the rumor. ' +
@@ -83,6 +94,7 @@ export const SETTING_DEFINITIONS = {
     strategy: 'mongering',
   },
   peerIdlePeriods: {
+    type: 'integer',
     unit: 'periods',
     description:
       'Number of anti-entropy intervals that a discovered peer can stay silent before it is considered idle. ' +
@@ -93,6 +105,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   sendWindow: {
+    type: 'integer',
     unit: 'rumors',
     description:
       'Maximum number of unacknowledged rumors in flight to a peer that does not support bundles. ' +
@@ -102,6 +115,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_024,
   },
   bundleWindow: {
+    type: 'integer',
     unit: 'rumors',
     description:
       'Maximum number of unacknowledged rumors in flight to a peer that supports bundles (several rumors in one datagram). ' +
@@ -111,7 +125,7 @@ export const SETTING_DEFINITIONS = {
     max: 65_536,
   },
   maxBundleBytes: {
-    unit: 'bytes',
+    type: 'size',
     description:
       'Maximum size of a bundle (several rumors in one datagram). ' +
       'Larger bundles reduce the overhead per rumor. ' +
@@ -121,7 +135,7 @@ export const SETTING_DEFINITIONS = {
     max: 65_000,
   },
   ackDelay: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Maximum time that a node under load delays an acknowledgment so that one Status can acknowledge several rumors. ' +
       "With a higher value, the node sends fewer Status packets, but the peer's send window stays full for longer. " +
@@ -131,7 +145,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000,
   },
   maxStatusBytes: {
-    unit: 'bytes',
+    type: 'size',
     description:
       'Maximum size of a Status packet. ' +
       'A version vector that exceeds this size is split across several packets. ' +
@@ -141,7 +155,7 @@ export const SETTING_DEFINITIONS = {
     max: 65_000,
   },
   maxStatusPartBytes: {
-    unit: 'bytes',
+    type: 'size',
     description:
       'Maximum size of a partial Status packet, which carries part of a version vector. ' +
       'This limit applies only to peers that support partial Status packets. ' +
@@ -151,7 +165,7 @@ export const SETTING_DEFINITIONS = {
     max: 65_000,
   },
   minRetransmitTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Minimum retransmission timeout for rumors. ' +
       'The actual timeout adapts to the measured round-trip time. ' +
@@ -161,7 +175,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   initialRetransmitTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Initial retransmission timeout for rumors, used until the round-trip time to a peer has been measured. ' +
       'Lower values speed up recovery from early packet loss, but cause spurious retransmissions on slow links.',
@@ -170,6 +184,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   catchUpRate: {
+    type: 'integer',
     unit: 'datagrams/s',
     description:
       'Maximum total rate at which a node sends missed rumors to peers that are catching up (see catchUpThreshold). ' +
@@ -179,6 +194,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   redundantRate: {
+    type: 'integer',
     unit: 'rumors/s',
     description:
       'Maximum total rate at which a node sends rumors to peers that are known to have them already. ' +
@@ -189,7 +205,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   suppressionDelay: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time that a node under load waits before sending missing rumors to a peer. ' +
       'The delay applies only if the peer has just received rumors with the same origin from other nodes. ' +
@@ -200,6 +216,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   catchUpThreshold: {
+    type: 'integer',
     unit: 'rumors',
     description:
       'Number of rumors that a peer can be missing before catchUpRate applies to it. ' +
@@ -209,7 +226,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   minStatusReplyInterval: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Minimum interval between Status replies that request missing rumors from the same peer. ' +
       'With a lower value, the node repeats a lost request sooner, but may request rumors that are already in flight.',
@@ -218,6 +235,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   amplificationLimit: {
+    type: 'integer',
     unit: 'times',
     description:
       'Maximum ratio of bytes sent to bytes received for a discovered peer whose address has not been validated (RFC 9000, section 8). ' +
@@ -229,6 +247,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000,
   },
   startupStatusPeers: {
+    type: 'integer',
     unit: 'peers',
     description:
       'Maximum number of peers to which a node sends its Status at startup. ' +
@@ -239,7 +258,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_024,
   },
   idRecoveryTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time that a node waits at startup for a Status from a peer before assigning its first rumor ID. ' +
       'The Status shows which IDs the node used before it restarted. ' +
@@ -252,7 +271,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   historyTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time that a node waits for other neighbors to supply a rumor that one neighbor has discarded. ' +
       'The node then skips to the oldest rumor on offer and reports a gap. ' +
@@ -263,6 +282,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   joinHistory: {
+    type: 'integer',
     unit: 'rumors',
     description:
       'Number of most recent rumors per origin that a node fetches if it starts without stored messages. ' +
@@ -273,6 +293,7 @@ export const SETTING_DEFINITIONS = {
     max: LIMITS.maxRumorId,
   },
   maxLogEntries: {
+    type: 'integer',
     unit: 'messages',
     description:
       'Maximum number of log entries that a node keeps in memory. ' +
@@ -283,7 +304,7 @@ export const SETTING_DEFINITIONS = {
     max: LIMITS.logEntries,
   },
   maxLogBytes: {
-    unit: 'bytes',
+    type: 'size',
     description:
       'Maximum total size of the messages that a node keeps in memory. ' +
       'The size of a message is the number of bytes in its payload (as UTF-8 for text), attributes and request ID. ' +
@@ -294,6 +315,7 @@ export const SETTING_DEFINITIONS = {
     max: LIMITS.logBytes,
   },
   hopLimit: {
+    type: 'integer',
     unit: 'hops',
     description:
       'Initial hop limit for private messages, data requests, data replies and search replies. ' +
@@ -305,7 +327,7 @@ export const SETTING_DEFINITIONS = {
     max: 4_294_967_295,
   },
   originExpiry: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Age after which an origin expires in a cluster, measured from the publication of its newest rumor. ' +
       'An expired origin is no longer offered to peers, and is removed once none of its messages is retained. ' +
@@ -316,7 +338,7 @@ export const SETTING_DEFINITIONS = {
     max: 315_360_000_000,
   },
   keepaliveInterval: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Interval between the keepalives that a member sends to each neighbor. ' +
       'Lower values allow a lower linkTimeout, but an idle cluster carries more traffic.',
@@ -325,7 +347,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   linkTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time without a response after which a member drops its link to a neighbor. ' +
       'A failure is detected after about linkTimeout plus failureDelay. ' +
@@ -336,7 +358,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   failureDelay: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time for which no path of links must lead to a member before the member is reported as failed. ' +
       'Lower values detect failures sooner, but report members that are only replacing their neighbors.',
@@ -345,6 +367,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   minNeighbors: {
+    type: 'integer',
     unit: 'members',
     description:
       'Number of neighbors below which a member looks for more. ' +
@@ -354,6 +377,7 @@ export const SETTING_DEFINITIONS = {
     max: 64,
   },
   maxNeighbors: {
+    type: 'integer',
     unit: 'members',
     description:
       'Number of neighbors at which a member redirects joiners to other members. ' +
@@ -363,7 +387,7 @@ export const SETTING_DEFINITIONS = {
     max: 128,
   },
   memberExpiry: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time after which a failed or departed member is removed from the member list. ' +
       'Higher values keep departed members visible for longer. A partition heals even if it lasts longer than this.',
@@ -372,7 +396,7 @@ export const SETTING_DEFINITIONS = {
     max: 31_536_000_000,
   },
   returnRouteTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time that a return route must be idle before its next hop can change. ' +
       'A return route is learned from the incoming packets of a node that has not published any rumors. ' +
@@ -382,6 +406,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   downloadWindow: {
+    type: 'integer',
     unit: 'blocks',
     description:
       'Maximum number of outstanding block requests to each source of a download. ' +
@@ -393,7 +418,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_024,
   },
   initialBlockTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Initial timeout for a block request, used until the round-trip time to the source has been measured. ' +
       'Lower values speed up recovery from early packet loss, but cause duplicate requests on slow routes.',
@@ -402,7 +427,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   minBlockTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Minimum timeout for a block request. ' +
       'The actual timeout adapts to the measured round-trip time. ' +
@@ -412,7 +437,7 @@ export const SETTING_DEFINITIONS = {
     max: 60_000,
   },
   maxBlockTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Maximum timeout for a block request. ' +
       'The timeout grows up to this value after repeated losses. ' +
@@ -422,7 +447,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   downloadIdleTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time that a download waits for a new block before it fails. ' +
       'With a higher value, downloads survive longer outages, but take longer to fail if the sources are unreachable.',
@@ -431,6 +456,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   uploadRate: {
+    type: 'integer',
     unit: 'blocks/s',
     description:
       'Maximum rate at which a node serves file blocks to each neighbor. ' +
@@ -441,7 +467,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   routeRumorInterval: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Interval between route rumors, from which other nodes learn a route to this node. ' +
       'Lower values update routes sooner after a topology change, but add traffic, because every route rumor is sent to every node. ' +
@@ -451,6 +477,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   initialSearchBudget: {
+    type: 'integer',
     unit: 'nodes',
     description:
       'Number of nodes to query in the first round of a search that has no explicit budget. ' +
@@ -461,6 +488,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   maxSearchBudget: {
+    type: 'integer',
     unit: 'nodes',
     description:
       'Number of nodes to query in the last round of a search that has no explicit budget. ' +
@@ -470,7 +498,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   searchInterval: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Interval between the rounds of a search. ' +
       'Lower values widen the search sooner. ' +
@@ -480,7 +508,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   searchTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time that a search waits for replies after its last round. ' +
       'Higher values give slow or distant nodes more time to reply, but delay the end of an unsuccessful search.',
@@ -489,6 +517,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   searchMatchThreshold: {
+    type: 'integer',
     unit: 'full matches',
     description:
       'Number of full matches after which a search ends. ' +
@@ -499,7 +528,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   searchDedupWindow: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Time window for detecting duplicate search requests. ' +
       'Within this window, a node drops requests that have the same origin and keywords as an earlier request. ' +
@@ -510,7 +539,7 @@ export const SETTING_DEFINITIONS = {
     max: 3_600_000,
   },
   maxSearchReplyBytes: {
-    unit: 'bytes',
+    type: 'size',
     description:
       'Maximum size of a search reply. ' +
       'Results that do not fit are split across several replies. ' +
@@ -520,6 +549,7 @@ export const SETTING_DEFINITIONS = {
     max: 65_000,
   },
   searchRate: {
+    type: 'integer',
     unit: 'requests/s',
     description:
       'Maximum rate at which a node accepts search requests from each neighbor. ' +
@@ -529,7 +559,7 @@ export const SETTING_DEFINITIONS = {
     max: 1_000_000,
   },
   treeUpdateInterval: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Minimum interval between announcements that tell a neighbor which rumors a node has (IHAVE messages in Plumtree). ' +
       'With a lower value, nodes detect a broken tree sooner, but send more control packets.',
@@ -539,7 +569,7 @@ export const SETTING_DEFINITIONS = {
     strategy: 'tree',
   },
   treeGraftTimeout: {
-    unit: 'ms',
+    type: 'duration',
     description:
       'Extra time that a node waits for an announced rumor to arrive through the tree. ' +
       'The node then requests the rumor from the neighbor that announced it (a GRAFT message in Plumtree). ' +
@@ -550,51 +580,88 @@ export const SETTING_DEFINITIONS = {
     strategy: 'tree',
   },
   extensions: {
-    unit: '0 or 1',
+    type: 'boolean',
     description:
-      'If 1, the node announces and uses protocol extensions, for example bundles, with peers that support them. ' +
-      'If 0, the node uses only the base protocol, which is less efficient under load.',
-    default: 1,
-    min: 0,
-    max: 1,
+      'If true, the node announces and uses protocol extensions, for example bundles, with peers that support them. ' +
+      'If false, the node uses only the base protocol, which is less efficient under load.',
+    default: true,
   },
 } as const satisfies Record<string, SettingDefinition>;
 
 export type SettingName = keyof typeof SETTING_DEFINITIONS;
-export type Settings = { readonly [K in SettingName]: number };
+export type Settings = {
+  readonly [K in SettingName]: (typeof SETTING_DEFINITIONS)[K]['type'] extends 'boolean' ? boolean : number;
+};
+export type SettingValue = Settings[SettingName];
+/** Setting values by name that have not been validated yet. */
+export type UncheckedSettings = Readonly<Partial<Record<string, SettingValue>>>;
 
 export const SETTING_NAMES = Object.keys(SETTING_DEFINITIONS) as readonly SettingName[];
-export const DEFAULT_SETTINGS: Settings = settings({});
+export const DEFAULT_SETTINGS = Object.fromEntries(
+  SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name].default]),
+) as Settings;
 
 /**
  * Returns the default settings, overridden by `changes`.
  *
- * @throws PeersterError with code INVALID_SETTING if a name is unknown or a value is out of range.
+ * @throws PeersterError with code INVALID_SETTING if a name is unknown or a value is invalid.
  */
-export function settings(changes: Partial<Record<string, number>>): Settings {
-  const all: Record<string, number> = Object.fromEntries(
-    SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name].default]),
-  );
-  for (const [name, value] of Object.entries(changes)) {
-    if (value === undefined) continue;
+export function settings(changes: UncheckedSettings): Settings {
+  return { ...DEFAULT_SETTINGS, ...checkSettings(changes) };
+}
+
+/**
+ * Validates `changes` and returns them with the types of their settings. Undefined values are omitted.
+ *
+ * @throws PeersterError with code INVALID_SETTING if a name is unknown or a value is invalid.
+ */
+export function checkSettings(changes: UncheckedSettings): Partial<Settings> {
+  const checked: Record<string, SettingValue> = {};
+  for (const [name, given] of Object.entries(changes)) {
+    if (given === undefined) continue;
     if (name === 'signatures') throw invalidSetting(SIGNATURES_REMOVED);
-    const definition: SettingDefinition | undefined = Object.hasOwn(SETTING_DEFINITIONS, name)
-      ? SETTING_DEFINITIONS[name as SettingName]
-      : undefined;
-    if (definition === undefined)
-      throw new PeersterError(
-        'INVALID_SETTING',
-        `unknown setting "${name}"; valid settings: ${SETTING_NAMES.join(', ')}`,
-      );
-    if (!(value >= definition.min && value <= definition.max)) {
-      throw new PeersterError(
-        'INVALID_SETTING',
-        `invalid ${name} value ${value}: must be between ${definition.min} and ${definition.max} (${definition.unit})`,
-      );
+    if (!Object.hasOwn(SETTING_DEFINITIONS, name))
+      throw invalidSetting(`unknown setting "${name}"; valid settings: ${SETTING_NAMES.join(', ')}`);
+    const definition = SETTING_DEFINITIONS[name as SettingName];
+    const value = toSettingValue(definition, given);
+    if (value === undefined) {
+      const shown = typeof given === 'number' ? given : JSON.stringify(given);
+      throw invalidSetting(`invalid ${name} value ${shown}: must be ${describeValidValues(definition)}`);
     }
-    all[name] = value;
+    checked[name] = value;
   }
-  return all as Settings;
+  return checked;
+}
+
+/** Returns `value` with the type of a setting, or undefined if it has the wrong type or is out of range. */
+export function toSettingValue(definition: SettingDefinition, value: unknown): SettingValue | undefined {
+  if (definition.type === 'boolean')
+    return typeof value === 'boolean' || value === 0 || value === 1 ? Boolean(value) : undefined;
+  if (typeof value !== 'number' || !(value >= definition.min && value <= definition.max)) return undefined;
+  return definition.type === 'probability' || Number.isInteger(value) ? value : undefined;
+}
+
+/** Describes the values that a setting accepts, as a phrase that can follow "must be". */
+export function describeValidValues(definition: SettingDefinition): string {
+  if (definition.type === 'boolean') return 'true or false (or 1 or 0)';
+  const range = `between ${definition.min} and ${definition.max}`;
+  return {
+    integer: `an integer ${range}`,
+    duration: `a duration in whole milliseconds ${range}`,
+    size: `a size in whole bytes ${range}`,
+    probability: `a fraction ${range}`,
+  }[definition.type];
+}
+
+/** Returns the unit of a setting's numeric value, for example `ms` or `peers`. */
+export function settingUnit(definition: SettingDefinition): string {
+  if (definition.type === 'integer') return definition.unit;
+  return { boolean: '0 or 1', duration: 'ms', size: 'bytes', probability: 'fraction' }[definition.type];
+}
+
+/** Converts booleans to 1 and 0 for the gRPC API and the stdio protocol, which carry every setting as a number. */
+export function toNumericSettings(values: Settings): Record<SettingName, number> {
+  return Object.fromEntries(SETTING_NAMES.map((name) => [name, Number(values[name])])) as Record<SettingName, number>;
 }
 
 /** A setting that the user specified but that has no effect, because no node uses the strategy that it applies to. */
@@ -606,10 +673,7 @@ export interface UnusedSetting {
   readonly strategies: readonly string[];
 }
 
-export function findUnusedSettings(
-  changes: Partial<Record<string, number>>,
-  strategies: readonly string[],
-): UnusedSetting[] {
+export function findUnusedSettings(changes: UncheckedSettings, strategies: readonly string[]): UnusedSetting[] {
   return SETTING_NAMES.flatMap((name) => {
     const { strategy: requiredStrategy }: SettingDefinition = SETTING_DEFINITIONS[name];
     return changes[name] === undefined || requiredStrategy === undefined || strategies.includes(requiredStrategy)
@@ -629,7 +693,7 @@ export function describeUnusedSetting({ name, requiredStrategy, strategies }: Un
  * @param advise Returns the end of the error message, which explains how to select the required strategy.
  */
 export function validateStrategySettings(
-  changes: Partial<Record<string, number>>,
+  changes: UncheckedSettings,
   strategy: string,
   advise = (requiredStrategy: string) => `by default; add strategy: ${requiredStrategy}`,
 ): void {

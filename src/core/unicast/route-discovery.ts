@@ -67,7 +67,7 @@ export class RouteDiscovery {
    */
   isAvailable(isOwn: boolean): boolean {
     const { peers, settings } = this.parts;
-    if (settings.extensions === 0) return false;
+    if (!settings.extensions) return false;
     for (const peer of peers.all)
       if (peers.hasCapability(peer, Capability.routes) || (isOwn && this.isUnknown(peer))) return true;
     return false;

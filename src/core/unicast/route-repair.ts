@@ -135,7 +135,7 @@ export class RouteRepair implements PacketRouter, Timer {
   /** Forwards a packet that is addressed to another node. Returns the reason if the packet was dropped. */
   forward(packet: UnicastPacket, from: Peer): DropReason | undefined {
     const { context, peers, settings } = this.parts;
-    const route = settings.extensions === 0 ? undefined : packet.route;
+    const route = settings.extensions ? packet.route : undefined;
     const path = route?.path || this.routes.pathTo(packet.destination);
     const nextHop = route?.path
       ? this.discovery.nextHop(route.path, packet.destination)
@@ -153,7 +153,7 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Acknowledges a packet that is addressed to this node, if its holder asked for that. */
   acknowledge({ route }: UnicastPacket, from: Peer): void {
-    if (route?.ackId && this.parts.settings.extensions !== 0) this.sendAck(route.ackId, RouteOutcome.delivered, from);
+    if (route?.ackId && this.parts.settings.extensions) this.sendAck(route.ackId, RouteOutcome.delivered, from);
   }
 
   /** Applies an acknowledgment to a held packet, or passes it on toward the holder. */
@@ -404,7 +404,7 @@ export class RouteRepair implements PacketRouter, Timer {
 
   /** Returns whether a next hop was restored from an earlier run and has sent nothing since, so that it may be gone. */
   private isUnconfirmed(nextHop: Peer): boolean {
-    return this.parts.settings.extensions !== 0 && this.parts.peers.lastHeard(nextHop) === undefined;
+    return this.parts.settings.extensions && this.parts.peers.lastHeard(nextHop) === undefined;
   }
 
   private newId(): number {

@@ -43,7 +43,7 @@ export interface Course2021NodeOptions extends DataSharingOptions {
  * replaces the core's amplification limit.
  */
 const COURSE_SETTINGS = {
-  extensions: 0,
+  extensions: false,
   sendWindow: 64,
   idRecoveryTimeout: 0,
   minStatusReplyInterval: 0,

@@ -1,6 +1,6 @@
 // The interface between the emulated engine and stdio nodes: external programs that read events and write actions in
 // virtual time. The engine defines the interface, and testbed/external/stdio implements it with real processes.
-import type { Settings } from '../../core/protocol/settings.js';
+import type { SettingName } from '../../core/protocol/settings.js';
 import type { ExternalProgram } from '../scenario/programs/external-program.js';
 
 /** Starts the programs of stdio nodes. One starter can serve several networks, one after another. */
@@ -64,7 +64,7 @@ export type ProgramEvent = { readonly now: number } & (
       readonly peers: readonly string[];
       readonly seed: number;
       readonly simple: boolean;
-      readonly settings: Settings;
+      readonly settings: Readonly<Record<SettingName, number>>;
     }
   | { readonly event: 'datagram'; readonly from: string; readonly data: Uint8Array }
   | { readonly event: 'timer'; readonly timer: string }

@@ -278,8 +278,8 @@ const ROUTE_TIMEOUT_MS = 60_000;
 /** Returns whether every node of a network supports route discovery. */
 function canDiscoverRoutes({ engine, settings, network }: HostedNetwork): boolean {
   return (
-    settings.extensions !== 0 &&
-    network.scenario.nodes.every((node) => node.settings?.extensions !== 0) &&
+    settings.extensions &&
+    network.scenario.nodes.every((node) => node.settings?.extensions !== false) &&
     engine.names.every((_, node) => engine.externalNode?.(node) === undefined)
   );
 }

@@ -20,14 +20,14 @@ export class AttackScenario {
   constructor(
     options: {
       readonly seed?: number;
-      readonly extensions?: number;
+      readonly extensions?: boolean;
       readonly size?: number;
       readonly cluster?: string | undefined;
       readonly hasMembership?: boolean;
     } = {},
   ) {
     this.network = new MemoryNetwork(options.seed ?? 1, {}, options.cluster);
-    const { extensions = 1 } = options;
+    const { extensions = true } = options;
     const membership = options.hasMembership ? { seeds: [], tags: {}, isSeed: true } : undefined;
     this.nodes = ring(this.network, options.size ?? 6, { extensions }, undefined, membership);
     this.nextPublishAt = this.network.now;

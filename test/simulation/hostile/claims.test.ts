@@ -14,10 +14,10 @@ import { sampleUnlessThorough } from '../../support/thorough.js';
 import { AttackScenario } from './attack-scenario.js';
 
 const WIRES = [
-  { wire: 'plain', extensions: 0, capabilities: 0 },
-  { wire: 'extended', extensions: 1, capabilities: Capability.bundles },
+  { wire: 'plain', extensions: false, capabilities: 0 },
+  { wire: 'extended', extensions: true, capabilities: Capability.bundles },
 ];
-const CHOSEN_WIRES = sampleUnlessThorough(WIRES, ({ extensions }) => extensions === 1);
+const CHOSEN_WIRES = sampleUnlessThorough(WIRES, ({ extensions }) => extensions);
 const MAX_UINT32 = 2 ** 32 - 1;
 
 describe.each(CHOSEN_WIRES)('forged IDs and origins with the $wire wire format', ({ extensions, capabilities }) => {

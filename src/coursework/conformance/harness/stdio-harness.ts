@@ -1,7 +1,7 @@
 // The virtual-time harness for stdio nodes. The clock does not advance while the node computes a step, so the speed of
 // the machine does not affect the protocol deadlines.
 import { setImmediate } from 'node:timers/promises';
-import { settings } from '../../../core/protocol/settings.js';
+import { settings, toNumericSettings } from '../../../core/protocol/settings.js';
 import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/node-table.js';
 import { StdioNodeDriver } from '../../../testbed/engines/emulated/stdio-driver.js';
@@ -84,7 +84,7 @@ class StdioHarness extends Harness {
       address,
       seed,
       simple,
-      settings: settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer }),
+      settings: toNumericSettings(settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer })),
     };
     const peers = selectConfiguredPeers(setup, 0, PEER_INDEXES).map((number) => new VirtualPeer(number));
     this.node = new StdioNodeDriver(pool.start(options.program), host, nodeConfig, peers);

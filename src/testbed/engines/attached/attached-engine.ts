@@ -12,6 +12,7 @@ import type { RouteCredentials } from '../../../api/node-route.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { toNumericSettings } from '../../../core/protocol/settings.js';
 import type {
   SentDatagram,
   UpdateAttachmentResponse,
@@ -129,7 +130,7 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
   private createAttachment({ node, settings, strategy, membership }: NodeInit, entry: AttachedNode): NodeAttachment {
     const { seed, storage, cluster = '' } = this.options;
     const requested = {
-      settings: { ...settings },
+      settings: toNumericSettings(settings),
       strategy: strategy.name,
       cluster,
       membership: membership !== undefined,

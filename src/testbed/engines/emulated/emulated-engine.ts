@@ -416,7 +416,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private readonly capabilitiesOf = ({ port }: Peer): number | undefined => {
     if (this.programOf(port) !== undefined) return undefined;
     const { scenarioNode, settings } = this.nodes.at(port);
-    return settings.extensions === 0 ? 0 : (resolveNodeStrategy(scenarioNode, this.options).capabilities ?? 0);
+    return settings.extensions ? (resolveNodeStrategy(scenarioNode, this.options).capabilities ?? 0) : 0;
   };
 
   get counts(): NetworkCounts {

@@ -6,6 +6,7 @@ import type { NodeOptions } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { NodeEvent } from '../../../core/protocol/events.js';
+import { toNumericSettings } from '../../../core/protocol/settings.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
 import { courseOfProgram, type ExternalProgram } from '../../scenario/programs/external-program.js';
 import type { Neighbors, PrintedLine } from '../engine.js';
@@ -111,7 +112,13 @@ export class StdioNodeManager {
       onFailure: (error, event) => this.onFailure(index, error, event),
     };
     const { name, settings, simple, random, peers } = options;
-    const init = { name, address: addresses.format(index), seed: random.next(), simple, settings };
+    const init = {
+      name,
+      address: addresses.format(index),
+      seed: random.next(),
+      simple,
+      settings: toNumericSettings(settings),
+    };
     const node = new StdioNodeDriver(starter.start(program), host, init, peers);
     this.instances.set(index, this.createInstance(index, program, node, options));
     return node;

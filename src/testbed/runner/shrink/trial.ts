@@ -150,7 +150,7 @@ function classifyLateDelivery(
 
 /** Settings that restrict a built-in node to the behavior that the EPFL course requires. */
 export const BASELINE_SETTINGS = {
-  extensions: 0,
+  extensions: false,
   idRecoveryTimeout: 0,
   minStatusReplyInterval: 0,
   earlyStatusDelay: 0,

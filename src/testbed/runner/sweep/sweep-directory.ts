@@ -10,7 +10,7 @@ import { basename, join } from 'node:path';
 import { formatBytes } from '../../../core/format.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
+import { SETTING_DEFINITIONS, settingUnit } from '../../../core/protocol/settings.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../node/storage/partial-files.js';
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
@@ -156,7 +156,7 @@ export function checkParameters(parameters: readonly SweepParameter[]): void {
 
 function unitOfSetting(name = ''): string | undefined {
   return Object.hasOwn(SETTING_DEFINITIONS, name)
-    ? SETTING_DEFINITIONS[name as keyof typeof SETTING_DEFINITIONS].unit
+    ? settingUnit(SETTING_DEFINITIONS[name as keyof typeof SETTING_DEFINITIONS])
     : undefined;
 }
 

@@ -3,7 +3,7 @@
 
 import { apiError, type ErrorMessageBuilder } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
+import { checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
@@ -43,8 +43,8 @@ export function addNodes(
     await checkSandboxAvailable(programs);
     const added = new Set(names);
     requests.forEach(({ settings, strategy, neighbors }, at) => {
-      checkSettings(settings);
-      if (readStrategy(strategy) === undefined) validateStrategySettings(settings, hosted.strategy);
+      const checked = checkSettings(settings);
+      if (readStrategy(strategy) === undefined) validateStrategySettings(checked, hosted.strategy);
       for (const neighbor of neighbors) {
         checkLinkEnds(names[at] as string, neighbor);
         if (!added.has(neighbor)) resolveNodeIndex(engine, neighbor);
@@ -85,7 +85,7 @@ export function readScenarioNode(
   const chosen = readStrategy(strategy);
   return {
     name,
-    settings,
+    settings: checkSettings(settings),
     ...(chosen !== undefined && { strategy: chosen }),
     ...(program !== undefined && { program }),
   };

@@ -7,6 +7,7 @@ import { enumToString } from '../../../api/messages/enums.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { validateClusterName } from '../../../core/protocol/cluster.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { checkSettings } from '../../../core/protocol/settings.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
 import { Digest } from '../../engines/digest.js';
 import { runInTimeSlices, type TimeSlicingOptions } from '../../engines/time-slicing.js';
@@ -223,7 +224,7 @@ function* readScenario(
     seed,
     ...readClusterKeys(request),
     ...(yield* readGraph(request, engine, policy, memory)),
-    settings,
+    settings: checkSettings(settings),
     links: readLinkSettings(links),
     strategy: readStrategy(strategy, policy),
     programs: [...programs, ...programsToPrepare(request, engine, policy)],

@@ -88,7 +88,7 @@ function spawnNode(
     name: `n${index}`,
     index,
     peers,
-    settings: { extensions: kind === 'extended' ? 1 : 0, routeRumorInterval },
+    settings: { extensions: kind === 'extended', routeRumorInterval },
   });
 }
 

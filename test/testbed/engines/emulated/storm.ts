@@ -140,7 +140,7 @@ class Storm {
   private drawSettings(): Partial<Settings> {
     const { random } = this;
     return {
-      extensions: random.below(2),
+      extensions: random.below(2) === 1,
       antiEntropy: 300 + random.below(1_500),
       routeRumorInterval: random.chance(0.25) ? 8_000 + random.below(8_000) : 0,
       idRecoveryTimeout: random.below(300),

@@ -70,7 +70,8 @@ function attach(node: AttachableNode, request: AttachRequest) {
     throw invalidRequest(`invalid lease_duration ${lease} ms: must be between 1 s and 10 min`);
   const described = describeNode(node.current, VERSION);
   const cluster = request.cluster === '' ? undefined : validateClusterName(request.cluster);
-  validateClusterMember(cluster, request.settings, request.strategy === 'simple');
+  const requested = settings(request.settings);
+  validateClusterMember(cluster, requested, request.strategy === 'simple');
   const { membership, tags } = request;
   resolveClusterOptions({ cluster, membership, tags }, true);
   node.attach({
@@ -80,7 +81,7 @@ function attach(node: AttachableNode, request: AttachRequest) {
     run: request.runId,
     holder: request.holder === '' ? 'an unknown client' : request.holder,
     leaseMs: lease,
-    settings: settings(request.settings),
+    settings: requested,
     strategy: request.strategy,
     hasStorage: request.storage,
     seed: Number(request.seed),

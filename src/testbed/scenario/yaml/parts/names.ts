@@ -8,6 +8,8 @@ import {
   type SettingDefinition,
   type SettingName,
   type Settings,
+  type SettingValue,
+  settingUnit,
 } from '../../../../core/protocol/settings.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../courses/years.js';
 import type { NodePatterns } from '../../node-patterns.js';
@@ -69,10 +71,12 @@ export const nodeSettings: YamlSchema<Partial<Settings>> = record(
   Object.fromEntries(SETTING_NAMES.map((name) => [name, fieldOf(name)])),
 ) as YamlSchema<Partial<Settings>>;
 
-function fieldOf(name: SettingName): Field<number> {
-  const { unit, description, default: value, strategy }: SettingDefinition = SETTING_DEFINITIONS[name];
+function fieldOf(name: SettingName): Field<SettingValue> {
+  const definition: SettingDefinition = SETTING_DEFINITIONS[name];
+  const { type, description, default: value, strategy } = definition;
+  const unit = type === 'boolean' ? '' : ` Unit: ${settingUnit(definition)}.`;
   const more = strategy === undefined ? '' : ` Applies only to the ${strategy} strategy.`;
-  return { shape: settingValue(name), description: `${description} Unit: ${unit}. Default: ${value}.${more}` };
+  return { shape: settingValue(name), description: `${description}${unit} Default: ${value}.${more}` };
 }
 
 const tagValue = scalar(
@@ -111,14 +115,13 @@ export const profile = scalar(
   (value) => PROFILE_NAMES.find((name) => name === String(value)),
 ) satisfies { parse(value: unknown): `${CourseYear}` | undefined };
 
-/** Formats settings for a network file. Whole numbers of milliseconds are written as durations with a unit. */
+/** Formats settings for a network file. Durations are written with a unit. */
 export function writeSettings(settings: Partial<Settings>): object {
   return Object.fromEntries(
     Object.entries(settings).map(([name, value]) => [name, writeSetting(name as SettingName, value)]),
   );
 }
 
-function writeSetting(name: SettingName, value: number): unknown {
-  const { unit }: SettingDefinition = SETTING_DEFINITIONS[name];
-  return unit === 'ms' && Number.isInteger(value) ? writeDuration(value) : value;
+function writeSetting(name: SettingName, value: SettingValue): unknown {
+  return SETTING_DEFINITIONS[name].type === 'duration' ? writeDuration(value as number) : value;
 }
