@@ -38,11 +38,11 @@ export {
 } from './api/embedded-node.js';
 export type {
   PerPeer,
-  Rumor,
   Strategy,
   StrategyContext,
   StrategyFactory,
   StrategyParameters,
+  StrategyRumor as Rumor,
 } from './core/dissemination/strategy.js';
 export type { Peer } from './core/protocol/context.js';
 export type { ErrorCode as ErrorReason } from './core/protocol/errors.js';

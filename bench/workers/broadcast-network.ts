@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { textOf } from '../../src/core/protocol/content.js';
-import { readEntry } from '../../src/core/rumors/log-reader.js';
+import { readEntry } from '../../src/node/log-reader.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 import { type BenchNetworkOptions, countSentDatagrams, linksOf, openNetwork } from './network.js';
 

@@ -1,7 +1,7 @@
 // Generates, publishes and verifies the numbered messages that the benchmarks use.
 
 import { textOf } from '../../src/core/protocol/content.js';
-import { readEntry } from '../../src/core/rumors/log-reader.js';
+import { readEntry } from '../../src/node/log-reader.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
 /** Payload size of every benchmark message. */

@@ -19,15 +19,20 @@ import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import { toPrivateText, validateAttributes } from '../core/protocol/validation.js';
+import {
+  clusterRequiredError,
+  toPrivateText,
+  validateAttribute,
+  validateAttributes,
+} from '../core/protocol/validation.js';
 import type { MessageLog } from '../core/rumors/log.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
-import { type EntryFilter, readEntry, type VisibleEntry } from '../core/rumors/log-reader.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
 import { requireMembership, updateTags } from '../node/control/membership.js';
 import { listVersionVector } from '../node/control/version-vector.js';
+import { type EntryFilter, readEntry, type VisibleEntry } from '../node/log-reader.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
@@ -273,7 +278,10 @@ export class EmbeddedNode implements AsyncDisposable {
   watch({ from = 'now', topic = '', signal }: EmbeddedWatchOptions = {}): AsyncGenerator<Message, void> {
     const { log, cluster } = this.udp.query((node) => node);
     if (topic !== '')
-      withPublicErrors(() => validateAttributes(createContent('', pickAttributes({ topic })), cluster !== undefined));
+      withPublicErrors(() => {
+        if (cluster === undefined) throw clusterRequiredError();
+        validateAttribute('topic', topic);
+      });
     const start = from === 'now' ? log.end : from === 'beginning' ? log.oldest : from - 1;
     return this.follow(log, start, topic || undefined, signal);
   }

@@ -1,10 +1,10 @@
 // Defines the per-node context that is passed to every NodeService handler.
 
 import type { MessageLog } from '../core/rumors/log.js';
-import type { VisibleEntry } from '../core/rumors/log-reader.js';
 import { type NodeMessage, type NodeServiceDefinition, WatchRumorsResponse } from '../gen/peerster/v1/node.js';
 import { ChangeNotifier } from '../node/control/change-notifier.js';
 import type { NodeControl, ReadonlyNodeControl } from '../node/control/node-control.js';
+import type { VisibleEntry } from '../node/log-reader.js';
 import { toMessage } from './messages/log-messages.js';
 import { encodeResumeToken } from './messages/resume-token.js';
 import type { ServiceHandlers } from './rpc-method.js';

@@ -22,6 +22,7 @@ import {
   isRumor,
   isStatusPacket,
   type Packet,
+  type RouteRumor,
   type Rumor,
   routeRumor,
   rumor,
@@ -78,17 +79,16 @@ export function isPathPacket(packet: WirePacket): packet is PathPacket {
 }
 
 /** The kinds of messages in a GossipPacket. All kinds of `StatusPacket` share the message `status`. */
-export type MessageKind = Exclude<WirePacket, StatusPacket>['kind'] | 'status';
+export type MessageKind = Exclude<WirePacket, StatusPacket | RouteRumor>['kind'] | 'status';
 
 export function messageKindOf(packet: WirePacket): MessageKind {
-  return isStatusPacket(packet) ? 'status' : packet.kind;
+  return isStatusPacket(packet) ? 'status' : isRumor(packet) ? 'rumor' : packet.kind;
 }
 
 /** The GossipPacket field number of each message kind (proto/peerster/v1/gossip.proto). */
 export const PACKET_FIELD_NUMBERS = {
   simple: 1,
   rumor: 2,
-  routeRumor: 2,
   status: 3,
   private: 4,
   dataRequest: 5,

@@ -73,7 +73,7 @@ export class Endpoint implements Outbox {
 
   /** Decodes the contents of a datagram of `size` bytes and passes the packet to the node. */
   private onPlaintext(bytes: Uint8Array, from: Peer, size: number, now: number): void {
-    const packet = decode(bytes, this.node.peerDialect(from));
+    const packet = decode(bytes, this.node.peers.dialect(from));
     if (typeof packet === 'string') return this.drop(packet, from, size);
     this.options.counters.countIn(counterLabelOf(packet), size);
     if (isRumor(packet)) this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
@@ -219,7 +219,7 @@ export class BundlingQueue {
     this.queued = [];
     let batches: Map<Peer, PeerBatch> | undefined;
     for (const { packet, to } of queued) {
-      if (packet.kind === 'tree' || (isRumor(packet) && node.peerHasCapability(to, Capability.bundles)))
+      if (packet.kind === 'tree' || (isRumor(packet) && node.peers.hasCapability(to, Capability.bundles)))
         addToBatch((batches ??= new Map()), packet, to);
       else send(packet, to);
     }
@@ -297,7 +297,7 @@ export class SendQueue {
 
   private bytesOf(packet: Packet | Bundle, to: Peer, node: Node): Uint8Array {
     if (packet.kind === 'bundle') return encode(packet, 'course');
-    if (packet.kind === 'private') return encode(packet, node.peerDialect(to));
+    if (packet.kind === 'private') return encode(packet, node.peers.dialect(to));
     if (packet.kind === 'status') {
       if (packet !== this.lastStatus) this.lastStatusBytes = encode(packet, 'course');
       this.lastStatus = packet;

@@ -7,7 +7,6 @@ import { type MessageKind, messageKindOf, type WirePacket } from './codec.js';
 export const COUNTER_LABELS = {
   simple: 'simple',
   rumor: 'rumor',
-  routeRumor: 'rumor',
   status: 'status',
   private: 'private',
   dataRequest: 'data_request',

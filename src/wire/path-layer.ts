@@ -83,9 +83,9 @@ export class PathLayer {
    */
   maxPacketBytes(to: Peer, wantedBytes: number): number {
     const { node } = this;
-    if (!node.peerHasCapability(to, Capability.fragments)) return Number.POSITIVE_INFINITY;
+    if (!node.peers.hasCapability(to, Capability.fragments)) return Number.POSITIVE_INFINITY;
     // Probes would exceed the amplification limit.
-    if (!node.isValidated(to)) return SAFE_PACKET_BYTES;
+    if (!node.peers.isValidated(to)) return SAFE_PACKET_BYTES;
     let sizes = this.paths.get(to);
     if (sizes === undefined) this.paths.set(to, (sizes = PROBE_SIZES.map((bytes) => new ProbedSize(bytes))));
     let allowed = SAFE_PACKET_BYTES;
@@ -117,9 +117,13 @@ export class PathLayer {
     const { node } = this;
     if (!node.settings.extensions) return 'unknown-kind';
     if (packet.kind === 'pathProbe') return this.onProbe(packet, from);
-    const bytes = (node.isValidated(from) ? this.validated : this.unvalidated).add(packet, from, node.context.now);
+    const bytes = (node.peers.isValidated(from) ? this.validated : this.unvalidated).add(
+      packet,
+      from,
+      node.context.now,
+    );
     if (!(bytes instanceof Uint8Array)) return bytes;
-    const whole = decode(bytes, node.peerDialect(from));
+    const whole = decode(bytes, node.peers.dialect(from));
     if (typeof whole === 'string') return whole;
     return isPathPacket(whole) ? 'bad-fragment' : { packet: whole, bytes: bytes.length };
   }

@@ -10,7 +10,7 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
-import { type Message } from '../../src/core/rumors/log-entry.js';
+import { type LoggedMessage } from '../../src/core/rumors/log-entry.js';
 import type { FileControl, NodeControl } from '../../src/node/control/node-control.js';
 import { SYSTEM_CLOCK } from '../../src/node/udp/system-clock.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
@@ -73,7 +73,7 @@ export class FakeControl implements NodeControl {
   }
 
   /** Appends a message to the log, as if it had been received from `via` or, without `via`, published locally. */
-  accept(origin: string, text: string, via?: Peer, kind: Message['kind'] = 'rumor'): number {
+  accept(origin: string, text: string, via?: Peer, kind: LoggedMessage['kind'] = 'rumor'): number {
     const id = this.nextIds.get(origin) ?? 1;
     this.nextIds.set(origin, id + 1);
     const message = kind === 'rumor' ? rumor(origin, id, text) : unnumbered(kind, origin, text);

@@ -42,10 +42,10 @@ const CORE_LAYERS: Layers = [
   ['format.ts', 'protocol/'],
   ['hashing/'],
   ['rumors/'],
-  ['peers/'],
+  ['peers/', 'mode.ts'],
   ['delivery/', 'membership/'],
   ['dissemination/', 'unicast/', 'files/', 'search/'],
-  ['node/'],
+  ['node/', 'modes/'],
   ['node.ts'],
 ];
 

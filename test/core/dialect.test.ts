@@ -15,9 +15,9 @@ const reference = (...entries: readonly (string | number)[]) => ({
 describe('the reference dialect', () => {
   test('a peer is identified as the reference implementation if its last Status packet has a route field, even an empty one', () => {
     const node = new NodeHarness().receive(a, reference());
-    expect(node.node.peerDialect(a)).toBe('reference');
-    expect(node.receive(a, vector()).node.peerDialect(a)).toBe('course');
-    expect(node.node.peerDialect(b)).toBe('course');
+    expect(node.node.peers.dialect(a)).toBe('reference');
+    expect(node.receive(a, vector()).node.peers.dialect(a)).toBe('course');
+    expect(node.node.peers.dialect(b)).toBe('course');
   });
 
   test.each([

@@ -17,7 +17,7 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import { VIRTUAL_EPOCH_MS } from '../../src/core/protocol/virtual-epoch.js';
-import { readEntry } from '../../src/core/rumors/log-reader.js';
+import { readEntry } from '../../src/node/log-reader.js';
 import { decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { TestLogDisk } from '../node/storage/log/test-log-disk.js';
 import { StorageHarness } from '../node/storage/storage-harness.js';

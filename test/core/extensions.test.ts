@@ -37,12 +37,12 @@ describe('capabilities', () => {
 
   test("a node takes a peer's capabilities from its last Status packet and ignores them if extensions are disabled", () => {
     const node = nodeWithRumors().receive(a, extendedStatus(undefined));
-    expect(node.node.peerHasCapability(a, Capability.bundles)).toBe(true);
-    expect(node.receive(a, vector()).node.peerHasCapability(a, Capability.bundles)).toBe(false);
+    expect(node.node.peers.hasCapability(a, Capability.bundles)).toBe(true);
+    expect(node.receive(a, vector()).node.peers.hasCapability(a, Capability.bundles)).toBe(false);
     expect(
       nodeWithRumors({ extensions: 0 })
         .receive(a, extendedStatus(undefined))
-        .node.peerHasCapability(a, Capability.bundles),
+        .node.peers.hasCapability(a, Capability.bundles),
     ).toBe(false);
   });
 });

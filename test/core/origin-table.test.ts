@@ -76,7 +76,7 @@ describe('evicting origins', () => {
 
   test('an evicted origin continues with its next message and is not delivered twice', () => {
     const node = new NodeHarness({ memory: MEMORY, peers: [a] }).receive(a, rumor('Ann', 1, 'x'));
-    node.run((core) => core.removeOrigins(['Ann']));
+    node.run((core) => core.rumors.remove(['Ann']));
     flood(node, a, 'fake', 100);
     node.receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'));
     expect(node.log.filter((line) => line.startsWith('Ann'))).toEqual(['Ann 1 x', 'Ann 2 y']);

@@ -101,7 +101,7 @@ describe('the link handshake', () => {
     const node = member(['1']).wait(0);
     answer(node, a, HandshakeType.accept);
     expect(node.takeStatuses().map(({ to }) => to)).toEqual([a]);
-    expect([node.node.isValidated(a), node.node.membership?.hasJoined]).toEqual([true, true]);
+    expect([node.node.peers.isValidated(a), node.node.membership?.hasJoined]).toEqual([true, true]);
   });
 
   test('links to the address that answers, and stops dialing the seed', () => {
@@ -221,7 +221,7 @@ describe('a link', () => {
 
   test('leaves a configured peer in the list, and dials it again', () => {
     const node = linked({ peers: [a] }).wait(2_500);
-    expect([node.node.neighbors, node.node.isLinked(a), dialedPorts(node)]).toEqual([[a], false, [1]]);
+    expect([node.node.neighbors, node.node.peers.isLinked(a), dialedPorts(node)]).toEqual([[a], false, [1]]);
   });
 });
 

@@ -21,7 +21,7 @@ function decline(origin: string) {
 describe('removing an origin', () => {
   test('a removed origin leaves the version vector, and its messages stay in the log', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x'), rumor('Bob', 1, 'y'));
-    node.run((core) => core.removeOrigins(['Ann']));
+    node.run((core) => core.rumors.remove(['Ann']));
     node.receive(a, rumor('Cy', 1, 'z'));
     expect(node.node.vector().map(({ identifier }) => identifier)).toEqual(['Bob', 'Cy']);
     expect(node.log).toEqual(['Ann 1 x', 'Bob 1 y', 'Cy 1 z']);
@@ -29,7 +29,7 @@ describe('removing an origin', () => {
 
   test('a node discards the buffered rumors of a removed origin', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 3, 'stale'));
-    node.run((core) => core.removeOrigins(['Ann']));
+    node.run((core) => core.rumors.remove(['Ann']));
     node.receive(a, rumor('Ann', 1, 'y'), rumor('Ann', 2, 'z'));
     expect(node.node.nextId('Ann')).toBe(3);
   });
@@ -37,7 +37,7 @@ describe('removing an origin', () => {
   test('rumors in flight of a removed origin do not occupy the send window', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { sendWindow: 1 } }).receive(a, rumor('Ann', 1, 'x'));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 2']);
-    node.run((core) => core.removeOrigins(['Ann']));
+    node.run((core) => core.rumors.remove(['Ann']));
     expect(rumorsOf(node.receive(a, rumor('Bob', 1, 'y')))).toEqual(['Bob 1 to 2']);
   });
 
@@ -45,7 +45,7 @@ describe('removing an origin', () => {
     const node = treeNode()
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, decline('Ann'));
-    node.run((core) => core.removeOrigins(['Ann']));
+    node.run((core) => core.rumors.remove(['Ann']));
     expect(rumorsOf(node.clear().publish('y'))).toEqual(['Me 1 to 1', 'Me 1 to 2']);
   });
 });

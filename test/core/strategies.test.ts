@@ -7,7 +7,7 @@ import {
   strategyHash,
 } from '../../src/core/dissemination/custom-strategy.js';
 import type { Strategy, StrategyContext, StrategyFactory } from '../../src/core/dissemination/strategy.js';
-import { toPublicRumor } from '../../src/core/dissemination/strategy-context.js';
+import { toStrategyRumor } from '../../src/core/dissemination/strategy-context.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { IP_UDP_HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
@@ -74,7 +74,7 @@ describe('simple broadcast mode', () => {
 });
 
 const BYTES = Uint8Array.of(1, 2, 3);
-const RUMOR = toPublicRumor(rumor('n0', 1, 'hello'));
+const RUMOR = toStrategyRumor(rumor('n0', 1, 'hello'));
 
 /** A strategy that never forwards rumors. */
 const idle: StrategyFactory = () => ({});
@@ -176,8 +176,8 @@ describe('custom strategies', () => {
     counts.set(peer, 7);
     nodes[0]?.publish('hi');
     nodes[0]?.command(() => [
-      first.send(toPublicRumor(rumor('n0', 1, 'hi')), peer),
-      first.send(toPublicRumor(rumor('n0', 1, 'hi')), peer),
+      first.send(toStrategyRumor(rumor('n0', 1, 'hi')), peer),
+      first.send(toStrategyRumor(rumor('n0', 1, 'hi')), peer),
     ]);
     network.run(10);
     expect(calls.map((call) => call.slice(0, 2))).toEqual([
@@ -207,15 +207,15 @@ describe('custom strategies', () => {
       Rumor,
     ];
     harness.receive(a, last, second).receive(b, last).wait(5_000);
-    expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], toPublicRumor(second)]);
+    expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], toStrategyRumor(second)]);
     harness.receive(b, first, second);
     expect(harness.log).toEqual(['Ann 1 text 1', 'Ann 2 text 2']);
     expect(calls.map(([, ...call]) => call)).toEqual([
-      ['rumor', toPublicRumor(last), a],
-      ['rumor', toPublicRumor(second), a],
-      ['duplicate', toPublicRumor(last), b],
-      ['rumor', toPublicRumor(first), b],
-      ['duplicate', toPublicRumor(second), b],
+      ['rumor', toStrategyRumor(last), a],
+      ['rumor', toStrategyRumor(second), a],
+      ['duplicate', toStrategyRumor(last), b],
+      ['rumor', toStrategyRumor(first), b],
+      ['duplicate', toStrategyRumor(second), b],
     ]);
   });
 
@@ -257,7 +257,7 @@ describe('custom strategies', () => {
           seen.push(
             node.peers.length,
             values.get(peer),
-            node.send(toPublicRumor(rumor('n0', 1, 'hi')), peer),
+            node.send(toStrategyRumor(rumor('n0', 1, 'hi')), peer),
             node.sendMessage(BYTES, peer),
           );
         },

@@ -3,8 +3,8 @@
 import { createContent, toPublicContent } from '../../src/core/protocol/content.js';
 import { type ClusterFields, type Rumor, routeRumor, rumor } from '../../src/core/protocol/packet.js';
 import type { MessageLog } from '../../src/core/rumors/log.js';
-import type { Message } from '../../src/core/rumors/log-entry.js';
-import { readEntry, type VisibleEntry } from '../../src/core/rumors/log-reader.js';
+import type { LoggedMessage } from '../../src/core/rumors/log-entry.js';
+import { readEntry, type VisibleEntry } from '../../src/node/log-reader.js';
 
 /** Creates the rumor that a RumorMessage with this text stands for. An empty text yields a route rumor. */
 export function rumorOrRoute(origin: string, id: number, text: string, cluster?: ClusterFields): Rumor {
@@ -12,7 +12,12 @@ export function rumorOrRoute(origin: string, id: number, text: string, cluster?:
 }
 
 /** Creates a private or simple message for the log. */
-export function unnumbered(kind: 'private' | 'simple', origin: string, text: string, destination?: string): Message {
+export function unnumbered(
+  kind: 'private' | 'simple',
+  origin: string,
+  text: string,
+  destination?: string,
+): LoggedMessage {
   return { kind, origin, content: createContent(text), destination };
 }
 

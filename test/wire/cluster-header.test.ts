@@ -58,8 +58,8 @@ describe('the cluster header', () => {
   });
 
   test('a member uses extensions with a peer that has not announced them', () => {
-    expect(deliver('red', RED).node.peerHasCapability(PEER, Capability.bundles)).toBe(true);
-    expect(deliver(undefined, RUMOR).node.peerHasCapability(PEER, Capability.bundles)).toBe(false);
+    expect(deliver('red', RED).node.peers.hasCapability(PEER, Capability.bundles)).toBe(true);
+    expect(deliver(undefined, RUMOR).node.peers.hasCapability(PEER, Capability.bundles)).toBe(false);
   });
 
   test.for([

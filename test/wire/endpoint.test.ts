@@ -97,7 +97,7 @@ test.each([
     const packet = decode(received, 'course') as Rumor;
     queue.cacheReceived(packet, received);
     queue.add(packet, { host: '', port: 1 });
-    queue.flush({ peerHasCapability: () => false } as unknown as Node);
+    queue.flush({ peers: { hasCapability: () => false } } as unknown as Node);
     expect([sent.map(toHex), sent[0] === received]).toEqual([[RUMOR], hex === RUMOR]);
   },
 );
@@ -147,7 +147,7 @@ test('SendQueue sends file blocks immediately, and sends other packets in order 
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));
   const others = [status([want('A', 2)]), rumor('A', 1, 'x'), status([want('A', 3)]), rumor('A', 2, 'y')];
   for (const packet of [...others, block]) queue.add(packet, { host: '', port: 1 });
-  queue.flush({ peerHasCapability: () => false } as unknown as Node);
+  queue.flush({ peers: { hasCapability: () => false } } as unknown as Node);
   expect(sent).toEqual([block, ...others]);
 });
 

@@ -7,8 +7,8 @@ import { splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { clusterRequiredError, validateAttribute } from '../../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
-import type { EntryFilter, VisibleEntry } from '../../core/rumors/log-reader.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
+import type { EntryFilter, VisibleEntry } from '../../node/log-reader.js';
 import { enumToString, stringToEnum } from './enums.js';
 
 const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {

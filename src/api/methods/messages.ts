@@ -8,7 +8,6 @@ import type { CallContext } from 'nice-grpc-common';
 import { validateEpoch } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { type EntryFilter, type ReadLimits, readLog } from '../../core/rumors/log-reader.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
@@ -26,6 +25,7 @@ import {
 } from '../../node/control/change-notifier.js';
 import type { NodeClock } from '../../node/control/node-control.js';
 import { resolveOrigin } from '../../node/control/version-vector.js';
+import { type EntryFilter, type ReadLimits, readLog } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { textSize } from '../../wire/protobuf.js';
 import { scheduleBeforeDeadline } from '../call-context.js';

@@ -14,7 +14,7 @@ import { formatOrigin, joinOrigin, splitOrigin } from '../../core/protocol/epoch
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
-import { toPrivateText, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
+import { checkPlainText, toPrivateText, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
 import { summarize } from '../../core/rumors/log-entry.js';
 import type {
   BatchSendMessagesRequest,
@@ -196,7 +196,8 @@ export function readContent(request: SendMessageRequest, isInCluster: boolean): 
     data === undefined || (text !== '' && data.length === 0) ? text : data,
     pickAttributes(request),
   );
-  validateAttributes(content, isInCluster);
+  if (!isInCluster) checkPlainText(content);
+  validateAttributes(content);
   if (text !== '' && content.payload !== text)
     throw invalidRequest('text and data are mutually exclusive; set only one of them');
   if (destination !== '') toPrivateText(content);
@@ -217,7 +218,8 @@ function readBatch(request: BatchSendMessagesRequest, isInCluster: boolean): rea
     );
   const attributes = pickAttributes(request);
   const messages = payloads.map((payload) => createContent(payload, attributes));
-  validateAttributes(messages[0] as Content, isInCluster);
+  if (!isInCluster) checkPlainText(messages[0] as Content);
+  validateAttributes(messages[0] as Content);
   if (texts.length > 0 && data.length > 0)
     throw invalidRequest('texts and data are mutually exclusive; send text and binary messages in separate batches');
   for (const [index, content] of messages.entries()) {

@@ -9,7 +9,7 @@ import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
 import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { toVisible } from '../../core/rumors/log-reader.js';
+import { toVisible } from '../../node/log-reader.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
 import { compactLog } from '../../node/storage/log/compact-log.js';

@@ -1,3 +1,4 @@
+import type { Mode } from '../mode.js';
 import type { Peers } from '../peers/peers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
 import type { Settings } from '../protocol/settings.js';
@@ -9,9 +10,8 @@ import { type StallDetector } from './stall-detector.js';
 export interface NodeComponents {
   readonly context: Context;
   readonly settings: Settings;
-  /** Name of the node's cluster, or undefined if the node is compatible with the EPFL course. */
-  readonly cluster: string | undefined;
-  /** Current time in Unix milliseconds. Only nodes in a cluster have a wall clock. The value is 0 for other nodes. */
+  readonly mode: Mode;
+  /** Current time, in Unix milliseconds. */
   readonly wallTime: number;
   /** The value of `wallTime` when the node started. */
   readonly wallStartTime: number;

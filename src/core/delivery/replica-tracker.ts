@@ -49,7 +49,7 @@ export class ReplicaTracker implements Timer {
 
   constructor(
     private readonly parts: NodeComponents,
-    private readonly node: { readonly delivery: Delivery; nextId(origin: string): number },
+    private readonly node: { readonly delivery: Delivery },
   ) {
     this.issuer = new ReceiptIssuer(parts);
   }
@@ -131,7 +131,7 @@ export class ReplicaTracker implements Timer {
     const { origin } = this.parts.context;
     const nextId = nextIdIn(status, origin);
     if (nextId === undefined) return;
-    if (nextId > this.node.nextId(origin)) this.reported.delete(from);
+    if (nextId > this.parts.rumors.nextIdOf(origin)) this.reported.delete(from);
     else if (!this.reported.has(from)) {
       this.reported.add(from);
       this.version++;
@@ -144,7 +144,7 @@ export class ReplicaTracker implements Timer {
    * from a previous run, and show that the neighbor has other messages under this node's IDs.
    */
   private onCourseAcknowledgment(request: PendingRequest, { origin }: MessageRange, nextId: number, from: Peer): void {
-    if (nextId > this.node.nextId(origin)) request.confirmations.delete(from);
+    if (nextId > this.parts.rumors.nextIdOf(origin)) request.confirmations.delete(from);
     else this.confirm(request, from.port, from);
   }
 
@@ -164,11 +164,11 @@ export class ReplicaTracker implements Timer {
   private poll(ranges: readonly MessageRange[]): void {
     const { peers, vector, context } = this.parts;
     const origins = ranges.length === 0 ? [context.origin] : [...new Set(ranges.map(({ origin }) => origin))];
-    const status = vector.withEntries(origins.map((origin) => want(origin, this.node.nextId(origin))));
+    const status = vector.withEntries(origins.map((origin) => want(origin, this.parts.rumors.nextIdOf(origin))));
     for (const peer of peers.all) {
       if (ranges.length === 0 && this.reported.has(peer)) continue;
       // The reply of an unknown peer reveals whether the peer supports polling.
-      if (!peers.isDialectKnown(peer)) context.outbox.send(challengeStatusFor(this.parts, peer), peer);
+      if (!peers.areCapabilitiesKnown(peer)) context.outbox.send(challengeStatusFor(this.parts, peer), peer);
       else if (peers.hasCapability(peer, Capability.bundles)) context.outbox.send({ kind: 'poll', status }, peer);
       if (this.issuesReceipts(peer)) this.requestReceipts(ranges, peer);
     }

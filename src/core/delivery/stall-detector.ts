@@ -199,8 +199,7 @@ export class StallDetector {
   }
 
   private nextIdOf(origin: string): number {
-    const { rumors } = this.parts;
     // The rumors of an origin that was refused because of its age are not missing.
-    return Math.max(rumors.nextIdOf(origin), rumors.expiry?.refusedEnd(origin) ?? 0);
+    return this.parts.rumors.firstWantedId(origin);
   }
 }

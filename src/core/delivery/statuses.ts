@@ -19,7 +19,7 @@ import type { NodeComponents } from './components.js';
  * `first` take priority.
  */
 export function fullStatusFor(parts: NodeComponents, peer: Peer, first: readonly Origin[] = []): Status {
-  return parts.vector.toSingleStatus(first, maxStatusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
+  return parts.mode.statusFor(peer, first, maxStatusBytesFor(parts, peer));
 }
 
 /**
@@ -37,8 +37,8 @@ export function challengeStatusFor(parts: NodeComponents, peer: Peer): StatusCon
  * Returns the end (exclusive) of the range of rumor IDs that can be sent to a peer. The range starts at `from`, the
  * first ID of the origin that the peer is missing.
  */
-export function endOfSendableRange({ peers }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
-  return origin.sendableEnd(from, peers.dialect(peer));
+export function endOfSendableRange({ mode }: NodeComponents, origin: Origin, from: number, peer: Peer): number {
+  return Math.min(mode.nextIdFor(peer, origin), origin.sendableEnd(from));
 }
 
 /** Returns the IDs of an origin that this node can send to a peer that wants the rumors from `wantedId` on. */
@@ -46,7 +46,7 @@ export function describeHistory(parts: NodeComponents, name: string, wantedId: n
   const origin = parts.rumors.find(name);
   const firstId = origin?.firstRetainedId ?? 1;
   const end = origin === undefined ? 1 : endOfSendableRange(parts, origin, Math.max(firstId, wantedId), peer);
-  const publishedAt = origin && parts.rumors.expiry?.publishedAt(origin);
+  const publishedAt = origin && parts.mode.publishedAtOf?.(origin);
   return { origin: name, firstId, nextId: Math.max(firstId, end), publishedAt };
 }
 
@@ -70,7 +70,7 @@ export function offerHistory(parts: NodeComponents, origins: readonly Origin[], 
  */
 export function solicitStatus(parts: NodeComponents, peer: Peer): void {
   const status = fullStatusFor(parts, peer);
-  const asksCapabilities = status.capabilities !== 0 && !parts.peers.isDialectKnown(peer);
+  const asksCapabilities = status.capabilities !== 0 && !parts.peers.areCapabilitiesKnown(peer);
   parts.context.outbox.send(asksCapabilities ? { kind: 'capabilityQuery', status } : status, peer);
 }
 

@@ -81,11 +81,10 @@ export class AntiEntropy implements Timer {
 
   /** Whether to send a fingerprint instead of the version vector, if the peer supports fingerprints. */
   private get prefersFingerprint(): boolean {
-    const { rumors, vector } = this.parts;
-    // Each member and each restart in a cluster adds an entry to the vector. A fingerprint keeps idle traffic constant.
+    const { mode, rumors, vector } = this.parts;
+    // Each member adds an entry to the vector. A fingerprint keeps idle traffic constant.
     if (this.node.membership !== undefined && rumors.origins.length > 0) return true;
-    const hasRestarts = rumors.epochs !== undefined && rumors.origins.length > rumors.epochs.nodeCount;
-    return hasRestarts || !vector.fits(MAX_SMALL_VECTOR_BYTES);
+    return mode.prefersFingerprint || !vector.fits(MAX_SMALL_VECTOR_BYTES);
   }
 
   /**
@@ -95,7 +94,7 @@ export class AntiEntropy implements Timer {
    */
   private queryIfStatusesAreLost(peer: Peer): void {
     const { context, peers, vector } = this.parts;
-    if (vector.capabilities === 0 || peers.isDialectKnown(peer) || peers.lastHeard(peer) === undefined) return;
+    if (vector.capabilities === 0 || peers.areCapabilitiesKnown(peer) || peers.lastHeard(peer) === undefined) return;
     this.unanswered ??= new WeakMap();
     const count = (this.unanswered.get(peer) ?? 0) + 1;
     this.unanswered.set(peer, count);
@@ -104,7 +103,7 @@ export class AntiEntropy implements Timer {
   }
 }
 
-/** The parts of `Node` that anti-entropy uses. */
+/** The parts of `Broadcast` that anti-entropy uses. */
 interface AntiEntropyHost {
   /** The dissemination strategy, or undefined if the node has not needed it yet. */
   readonly dissemination: Dissemination | undefined;

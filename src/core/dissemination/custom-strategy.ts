@@ -18,7 +18,7 @@ import {
   StrategyContextView,
   StrategyMessages,
   type StrategyRunner,
-  toPublicRumor,
+  toStrategyRumor,
 } from './strategy-context.js';
 
 interface CustomStrategyOptions {
@@ -51,12 +51,12 @@ class CustomStrategy implements Dissemination {
   }
 
   onPublished(rumor: Rumor): void {
-    this.options.run(() => this.strategy.onRumor?.(toPublicRumor(rumor), undefined));
+    this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
   }
 
   onNew(rumor: Rumor, from: Peer): void {
     this.delivery.acknowledge(rumor, from, true);
-    this.options.run(() => this.strategy.onRumor?.(toPublicRumor(rumor), from));
+    this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
@@ -67,7 +67,7 @@ class CustomStrategy implements Dissemination {
   onKnown(rumor: Rumor, from: Peer): void {
     this.delivery.acknowledge(rumor, from, false);
     const isStored = this.node.rumor(rumor.origin, rumor.id) !== undefined;
-    if (isStored) this.options.run(() => this.strategy.onDuplicate?.(toPublicRumor(rumor), from));
+    if (isStored) this.options.run(() => this.strategy.onDuplicate?.(toStrategyRumor(rumor), from));
   }
 
   onStatus(status: Status, from: Peer): void {

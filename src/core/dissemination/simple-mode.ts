@@ -2,7 +2,7 @@
 // acknowledgments or duplicate detection. Flooding terminates only on topologies such as trees and rings.
 
 import type { Peers } from '../peers/peers.js';
-import { type Content, createContent } from '../protocol/content.js';
+import { type Content, createContent, textOf } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type SimpleMessage, simple } from '../protocol/packet.js';
@@ -19,8 +19,10 @@ export class SimpleMode {
   ) {}
 
   /** Sends plain text to all configured peers and to at most `LIMITS.simpleModeDiscoveredPeers` discovered peers. */
-  publish({ payload }: Content): void {
-    const message = simple(this.context.name, this.address, payload as string);
+  publish(content: Content): void {
+    const { name, outbox } = this.context;
+    if (outbox.wants('client')) outbox.emit({ kind: 'client', content, destination: undefined });
+    const message = simple(name, this.address, textOf({ content }));
     // Append to the log first. `DurabilityGate` then holds back the packets until the message is safely on disk.
     this.record(message, undefined);
     this.forward(message, undefined);

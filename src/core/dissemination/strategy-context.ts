@@ -11,7 +11,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { announcesStrategy, type Rumor, strategyMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
-import type { PerPeer, Rumor as PublicRumor, StrategyContext, StrategyParameters } from './strategy.js';
+import type { PerPeer, StrategyContext, StrategyParameters, StrategyRumor } from './strategy.js';
 
 /** Runs a callback of a custom strategy. The runner may catch exceptions that the callback throws. */
 export type StrategyRunner = (act: () => void) => void;
@@ -82,13 +82,13 @@ export class StrategyContextView implements StrategyContext {
     if (this.parts.peers.remove(checkPeer(peer))) this.parts.connections?.close?.(peer);
   }
 
-  rumor(origin: string, id: number): PublicRumor | undefined {
+  rumor(origin: string, id: number): StrategyRumor | undefined {
     const known = this.parts.rumors.find(origin);
     const stored = known?.getRecent(id) ?? this.parts.rumors.findEarly(origin, id);
-    return stored === undefined || known?.isLost(stored) === true ? undefined : toPublicRumor(stored);
+    return stored === undefined || known?.isLost(stored) === true ? undefined : toStrategyRumor(stored);
   }
 
-  send(rumor: PublicRumor, to: Peer): boolean {
+  send(rumor: StrategyRumor, to: Peer): boolean {
     return this.options.sendRumor(checkRumor(rumor), checkPeer(to));
   }
 
@@ -181,7 +181,8 @@ export class StrategyMessages {
         `strategy message is too large: ${content.length} bytes (limit: ${LIMITS.strategyMessageBytes})`,
       );
     if (vector.capabilities === 0 || !peers.has(to)) return false;
-    if (peers.isDialectKnown(to) || this.parts.capabilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
+    if (peers.areCapabilitiesKnown(to) || this.parts.capabilitiesOf?.(to) !== undefined)
+      return this.sendNow(content, to);
     const waiting = this.waiting.get(to);
     if (waiting === undefined || waiting.askedAt < this.parts.context.now - GREETING_TIMEOUT_MS)
       this.greet(to, content);
@@ -193,7 +194,7 @@ export class StrategyMessages {
   /** Sends the queued messages for peers that have announced their capabilities in this event-loop iteration. */
   endIteration(): void {
     for (const [peer, { contents }] of this.waiting) {
-      if (!this.parts.peers.isDialectKnown(peer)) continue;
+      if (!this.parts.peers.areCapabilitiesKnown(peer)) continue;
       this.waiting.delete(peer);
       for (const content of contents) this.sendNow(content, peer);
     }
@@ -211,7 +212,7 @@ export class StrategyMessages {
 
   private sendNow(content: Uint8Array, to: Peer): boolean {
     const { peers, context, capabilitiesOf } = this.parts;
-    const capabilities = peers.isDialectKnown(to) ? peers.capabilities(to) : (capabilitiesOf?.(to) ?? 0);
+    const capabilities = peers.areCapabilitiesKnown(to) ? peers.capabilities(to) : (capabilitiesOf?.(to) ?? 0);
     return (
       announcesStrategy(capabilities, this.strategy) && context.outbox.send(strategyMessage(this.strategy, content), to)
     );
@@ -327,14 +328,14 @@ function checkAddress(address: string): string {
   throw new TypeError(`node.connect requires an address string such as node.address, got ${describeValue(address)}`);
 }
 
-/** The property of a `PublicRumor` that refers to the packet. A strategy can therefore send only genuine rumors. */
+/** The property of a `StrategyRumor` that refers to the packet. A strategy can therefore send only genuine rumors. */
 const PACKET = Symbol('packet');
 
-export function toPublicRumor(rumor: Rumor): PublicRumor & { readonly [PACKET]: Rumor } {
+export function toStrategyRumor(rumor: Rumor): StrategyRumor & { readonly [PACKET]: Rumor } {
   return { origin: rumor.origin, id: rumor.id, [PACKET]: rumor, ...toPublicContent(rumor.content) };
 }
 
-function checkRumor(rumor: (PublicRumor & { readonly [PACKET]?: Rumor }) | undefined): Rumor {
+function checkRumor(rumor: (StrategyRumor & { readonly [PACKET]?: Rumor }) | undefined): Rumor {
   if (rumor?.[PACKET] !== undefined) return rumor[PACKET];
   throw new TypeError(
     `the first argument of node.send must be a rumor provided by the node, got ${describeValue(rumor)}`,

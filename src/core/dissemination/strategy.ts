@@ -7,7 +7,7 @@ import type { Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 
 /** A rumor as a custom strategy sees it. A route rumor has empty `text` and no `data`. Do not modify `data`. */
-export interface Rumor extends PublicContent {
+export interface StrategyRumor extends PublicContent {
   readonly origin: string;
   /** Sequence number within the origin, starting at 1. */
   readonly id: number;
@@ -28,9 +28,9 @@ export interface Rumor extends PublicContent {
  */
 export interface Strategy {
   /** Called for each new rumor. `from` is the peer that sent the rumor, or undefined if this node published it. */
-  onRumor?(rumor: Rumor, from: Peer | undefined): void;
+  onRumor?(rumor: StrategyRumor, from: Peer | undefined): void;
   /** Called when a peer sends a rumor that this node already has. */
-  onDuplicate?(rumor: Rumor, from: Peer): void;
+  onDuplicate?(rumor: StrategyRumor, from: Peer): void;
   /**
    * Called when the same strategy at a peer calls `sendMessage`. Validate `content`, because it is not authenticated.
    */
@@ -76,12 +76,12 @@ export interface StrategyContext<Parameters = StrategyParameters> {
   /** Removes a neighbor. The peer becomes a neighbor again if it sends another packet. */
   disconnect(peer: Peer): void;
   /** Returns the stored rumor with this origin and ID, or undefined if the node does not have it. */
-  rumor(origin: string, id: number): Rumor | undefined;
+  rumor(origin: string, id: number): StrategyRumor | undefined;
   /**
    * Sends a rumor to a peer. Returns false if the peer is not a neighbor, or if the peer is unvalidated and the
    * amplification limit blocks the packet.
    */
-  send(rumor: Rumor, to: Peer): boolean;
+  send(rumor: StrategyRumor, to: Peer): boolean;
   /**
    * Sends up to 1,024 bytes to the same strategy at a peer. Returns false if the message cannot be sent, for example
    * because the peer runs a different strategy.

@@ -158,7 +158,7 @@ export class Tree implements Dissemination, StatusPolicy {
       if (peer === from) continue;
       // A peer that has not announced its capabilities may not list this node as a neighbor, so it might never request
       // the rumor.
-      const isUnknown = !this.supportsTrees(peer) && !peers.isDialectKnown(peer) && !this.delivery.isSilent(peer);
+      const isUnknown = !this.supportsTrees(peer) && !peers.areCapabilitiesKnown(peer) && !this.delivery.isSilent(peer);
       this.hasUnknownPeers ||= isUnknown;
       const link = this.linkTo(peer);
       if (isUnknown && from === undefined) this.delivery.offer(rumor, peer);

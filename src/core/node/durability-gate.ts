@@ -11,6 +11,7 @@ import { nodeNameOf } from '../protocol/epoch.js';
 import type { PeersterError } from '../protocol/errors.js';
 import { isStatusPacket, type Packet, type Status, statusOf, withoutIntroduction } from '../protocol/packet.js';
 import type { DurableLog, RestoredOrigin } from '../rumors/log.js';
+import { type AppendListener } from '../rumors/log.js';
 import { type DurableEntry, summarize } from '../rumors/log-entry.js';
 
 interface DelayedPacket {
@@ -18,8 +19,8 @@ interface DelayedPacket {
   readonly to: Peer;
 }
 
-/** Wraps the persistent log and the outbox of a node, and delays packets until the messages in them are durable. */
-export class DurabilityGate implements DurableLog {
+/** Delays a node's packets until the messages in them are durable. */
+export class DurabilityGate implements AppendListener {
   /** Packets that are waiting for this node's newest message to become durable. Undefined if no message is pending. */
   private delayed: DelayedPacket[] | undefined;
   /** The lowest of this node's own rumor IDs that may not be durable yet, or Infinity if no rumor is pending. */
@@ -32,44 +33,11 @@ export class DurabilityGate implements DurableLog {
     private readonly log: DurableLog,
   ) {}
 
-  get archive(): DurableLog['archive'] {
-    return this.log.archive;
-  }
-
-  get persistedEnd(): number {
-    return this.log.persistedEnd;
-  }
-
-  get full(): PeersterError | undefined {
-    return this.log.full;
-  }
-
-  get isBacklogFull(): boolean | undefined {
-    return this.log.isBacklogFull;
-  }
-
-  append(entry: DurableEntry): void {
-    this.log.append(entry);
+  onAppended(entry: DurableEntry): void {
     if (entry.receivedFrom !== undefined) return;
     const { id } = summarize(entry);
     if (id > 0) this.firstUnsyncedId = Math.min(this.firstUnsyncedId, id);
     this.delayUntilDurable();
-  }
-
-  whenPersisted(act: () => void): void {
-    this.log.whenPersisted(act);
-  }
-
-  onConflict(): void {
-    this.log.onConflict();
-  }
-
-  persistOrigin(origin: RestoredOrigin): void {
-    this.log.persistOrigin?.(origin);
-  }
-
-  forgetOrigin(name: string): void {
-    this.log.forgetOrigin?.(name);
   }
 
   send(packet: Packet, to: Peer): void {

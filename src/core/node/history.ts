@@ -11,7 +11,7 @@
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.
 //
-// A gap is irreversible, so only the word of a configured peer or a cluster member can cause one.
+// A gap is irreversible, so only a report from a configured peer or a cluster member can cause one.
 //
 // A node that joins without the full history (join.ts) uses the same mechanism, but starts in the fetch phase.
 
@@ -35,7 +35,6 @@ import {
 import type { Timer } from '../protocol/timers.js';
 import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
-import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { JoinOrder } from './join-order.js';
 
@@ -87,7 +86,7 @@ export class History implements Timer {
   /** Skips an origin's rumors below `wantedId`, which the node does not want. `from` has reported that they exist. */
   decline(origin: Origin, wantedId: number, from: Peer): void {
     // Only the reply to a fetch shows when the origin expires.
-    if (this.parts.cluster === undefined) return this.node.skipOrigin(origin, wantedId, 'declined', from);
+    if (!this.parts.mode.needsPublicationTimes) return this.node.skipOrigin(origin, wantedId, 'declined', from);
     const wait = this.open(origin.name, wantedId);
     const { now } = this.parts.context;
     wait.fetchingSince = now;
@@ -126,10 +125,9 @@ export class History implements Timer {
     return wait !== undefined && reasonOf(wait) === 'declined';
   }
 
-  /** Returns whether a peer's word is enough to skip rumors. */
-  isBelieved(peer: Peer): boolean {
-    const { peers, cluster } = this.parts;
-    return peers.isConfigured(peer) || (cluster !== undefined && peers.isValidated(peer));
+  /** Returns whether a peer's report is enough to skip rumors. */
+  isTrusted(peer: Peer): boolean {
+    return this.parts.mode.isAuthorized(peer) && this.parts.peers.isValidated(peer);
   }
 
   // Serving neighbors.
@@ -194,17 +192,15 @@ export class History implements Timer {
 
   /** Returns whether an offer shows that rumors are missing for good, and is credible enough to act on. */
   private mayOpen({ origin, firstId, nextId, publishedAt }: HistoryRange, from: Peer): boolean {
-    const { context, rumors, cluster } = this.parts;
-    // In a cluster, no peer can be ahead on this node's current epoch.
-    if (cluster !== undefined && origin === context.origin) return false;
-    const isBelieved = this.isBelieved(from);
+    const { context, mode, rumors } = this.parts;
+    if (origin === context.origin && !mode.mayRecoverOwnRumors) return false;
+    const isTrusted = this.isTrusted(from);
     const isUnknown = rumors.find(origin) === undefined;
     // Check the time first, because a recent time overrides an earlier refusal, which a forged rumor may have caused.
-    const isExpired =
-      firstId > 1 && isUnknown && isBelieved && rumors.expiry?.refuses(origin, nextId, publishedAt) === true;
+    const isExpired = firstId > 1 && isUnknown && isTrusted && mode.refuses?.(origin, nextId, publishedAt) === true;
     if (isExpired || (firstId > 1 && isUnknown && rumors.declines(origin, nextId))) return this.refuse(origin, from);
     if (firstId <= this.nextIdOf(origin)) return false;
-    if (!isBelieved) {
+    if (!isTrusted) {
       context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
       return false;
     }
@@ -234,7 +230,7 @@ export class History implements Timer {
     };
     this.waits.set(origin, wait);
     timers.armBy(this, now);
-    if (origin === this.parts.context.origin) this.node.sequenceRecovery?.onHistoryMissing();
+    this.parts.mode.onHistoryMissing?.(origin);
     return wait;
   }
 
@@ -324,7 +320,7 @@ export class History implements Timer {
   /** Ends a wait, and skips if the evidence suffices. Otherwise, a later offer opens a new wait. */
   private finish(wait: Wait, sources: readonly Answer[]): void {
     this.waits.delete(wait.origin);
-    const witness = sources.find(({ isFetched, peer }) => isFetched && this.isBelieved(peer));
+    const witness = sources.find(({ isFetched, peer }) => isFetched && this.isTrusted(peer));
     if (witness === undefined) return;
     // A lower start needs no evidence, because it only makes the gap smaller.
     const lowest = sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
@@ -338,7 +334,7 @@ export class History implements Timer {
     const origin = rumors.log.durable?.isBacklogFull === true ? undefined : rumors.getOrAddOrigin(wait.origin, peer);
     if (origin === undefined) return;
     // Without the time, an origin whose messages are all gone would start to age again at every node that joins.
-    rumors.expiry?.record(origin, publishedAt);
+    this.parts.mode.recordPublication?.(origin, publishedAt);
     this.node.skipOrigin(origin, nextId, reasonOf(wait), peer);
   }
 
@@ -367,10 +363,9 @@ export class History implements Timer {
   }
 }
 
-/** The parts of `Node` that `History` uses. */
+/** The parts of `Broadcast` that `History` uses. */
 interface HistoryHost {
   readonly delivery: Delivery;
-  readonly sequenceRecovery: SequenceRecovery | undefined;
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
 

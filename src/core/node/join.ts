@@ -54,7 +54,7 @@ export class Join implements Timer {
     this.onContact();
     const status = statusOf(packet);
     const isVector = packet.kind === 'status' || packet.kind === 'capabilityQuery';
-    if (isVector && this.history.isBelieved(from) && this.isNextPage(status)) return this.onPage(status, from);
+    if (isVector && this.history.isTrusted(from) && this.isNextPage(status)) return this.onPage(status, from);
     // The first Status reveals the peer's capabilities, and an answered challenge lets the peer send a large reply.
     if (packet.kind !== 'challenge' && packet.kind !== 'poll' && this.greeted.has(from)) return;
     this.greeted.add(from);
@@ -92,8 +92,7 @@ export class Join implements Timer {
     }
     const declined = want.filter((entry) => entry.identifier > this.after && this.decline(entry, from));
     this.history.announce(declined.map(({ identifier }) => identifier));
-    const { cluster, settings } = this.parts;
-    if (cluster !== undefined && settings.joinHistory >= 1)
+    if (this.parts.settings.joinHistory >= 1)
       this.history.orderEpochs(want.filter(({ identifier, nextId }) => this.isValidEntry(identifier, nextId)));
     if (upTo === undefined) return this.end();
     this.after = upTo;
@@ -116,9 +115,8 @@ export class Join implements Timer {
   }
 
   private request(peer: Peer): void {
-    const { context, peers, vector, cluster } = this.parts;
-    const isCapable =
-      peers.hasCapability(peer, Capability.history) || (cluster !== undefined && vector.capabilities > 0);
+    const { context, peers, vector } = this.parts;
+    const isCapable = peers.hasCapability(peer, Capability.history);
     const age = Math.min(MAX_AGE_MS, Math.ceil(this.elapsed + Math.min(this.elapsed, MAX_TRANSIT_ALLOWANCE_MS)));
     if (isCapable) context.outbox.send(historyPacket('list', [], vector.capabilities, this.after, age), peer);
     else solicitStatus(this.parts, peer);
@@ -133,8 +131,7 @@ export class Join implements Timer {
   }
 
   private isAwaited(peer: Peer): boolean {
-    const { peers, cluster } = this.parts;
-    return !this.isDone && !this.emptyPeers.has(peer) && (cluster !== undefined || peers.isConfigured(peer));
+    return !this.isDone && !this.emptyPeers.has(peer) && this.parts.mode.isAuthorized(peer);
   }
 
   private onContact(): void {

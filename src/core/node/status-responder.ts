@@ -13,8 +13,7 @@ export function respondToStatus(parts: NodeComponents, packet: StatusContent, fr
   if (parts.settings.extensions && packet.kind === 'poll')
     outbox.send({ kind: 'pollReply', status: lookUp(parts, packet.status) }, from);
   challengeIfUnvalidated(parts, from);
-  if (parts.settings.extensions && packet.kind === 'capabilityQuery')
-    outbox.send(parts.vector.withEntries([]), from);
+  if (parts.settings.extensions && packet.kind === 'capabilityQuery') outbox.send(parts.vector.withEntries([]), from);
 }
 
 /** Sends an address challenge to a peer if it is unvalidated and supports extensions. */
@@ -26,13 +25,13 @@ export function challengeIfUnvalidated({ context, peers, vector }: NodeComponent
 }
 
 /** Returns this node's version vector entries for the origins that a partial Status lists. */
-function lookUp({ cluster, rumors, vector }: NodeComponents, { want: requested, scope }: Status): Status {
+function lookUp({ rumors, vector }: NodeComponents, { want: requested, scope }: Status): Status {
   const entries = (scope.kind === 'listed' ? requested : []).map((entry) => {
     const origin = rumors.find(entry.identifier);
     // A removed origin counts as unknown, because this node cannot send its rumors.
     if (origin === undefined) return want(entry.identifier, 1);
     // A peer that is waiting for a previous epoch must not wait for messages that this node has discarded (T5).
-    const isDiscarded = cluster !== undefined && !origin.hasMessages && entry.nextId < origin.firstRetainedId;
+    const isDiscarded = !origin.hasMessages && entry.nextId < origin.firstRetainedId;
     return isDiscarded ? entry : origin.want;
   });
   return vector.withEntries(entries);

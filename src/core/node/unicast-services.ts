@@ -96,14 +96,9 @@ export class UnicastServices {
     return this.fileSharing?.localFiles ?? [];
   }
 
-  receive(packet: UnicastPacket | SearchRequest, from: Peer): void {
-    this.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
-    const reason = this.dispatch(packet, from);
-    if (reason !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
-  }
-
   /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
-  private dispatch(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | undefined {
+  receive(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | undefined {
+    this.routes.learnReturnRoute(packet.origin, from); // Learn the route back to the sender first, for the reply.
     if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isReflected(packet, from)) {
       this.checkAddress(packet.origin, from);
       return 'no-route';

@@ -54,15 +54,14 @@ export class Peers extends PeerTable {
     private readonly listener: RemovalListener,
     /** Returns a peer's capabilities if the host knows them. Such a peer needs no address validation. */
     private readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined,
-    /** The capabilities that every peer has without announcing them. The value is 0 outside a cluster (N6). */
-    private readonly assumedCapabilities = 0,
+    private readonly mode: { readonly assumedCapabilities: number; dialectOf(status: Status): Dialect },
   ) {
     super(configured, isSelf);
   }
 
   protected override addRecord(peer: Peer): Neighbor {
     const neighbor = super.addRecord(peer);
-    neighbor.capabilities = this.assumedCapabilities;
+    neighbor.capabilities = this.mode.assumedCapabilities;
     return neighbor;
   }
 
@@ -156,7 +155,7 @@ export class Peers extends PeerTable {
     this.markValidated(peer);
     if (neighbor.heardAt === undefined) this.onFirstContact(neighbor);
     neighbor.heardAt = now;
-    neighbor.capabilities = (capabilities & CAPABILITIES_MASK) | this.assumedCapabilities;
+    neighbor.capabilities = (capabilities & CAPABILITIES_MASK) | this.mode.assumedCapabilities;
     neighbor.dialect = 'course';
     neighbor.set(NeighborFlag.linked, true);
     this.setName(neighbor, name);
@@ -255,8 +254,8 @@ export class Peers extends PeerTable {
     const neighbor = this.find(from);
     if (neighbor === undefined) return;
     const announced = this.settings.extensions ? status.capabilities & CAPABILITIES_MASK : 0;
-    neighbor.capabilities = announced | this.assumedCapabilities;
-    neighbor.dialect = this.assumedCapabilities === 0 ? status.dialect : 'course';
+    neighbor.capabilities = announced | this.mode.assumedCapabilities;
+    neighbor.dialect = this.mode.dialectOf(status);
     const introduction = packet.kind === 'introduction' ? packet : undefined;
     if (introduction?.wantsName) neighbor.set(NeighborFlag.wantsName, true);
     if (!neighbor.supports(Capability.routes)) neighbor.name = undefined;
@@ -309,7 +308,7 @@ export class Peers extends PeerTable {
 
   /** Returns the capability bits that a peer has announced or is assumed to have. */
   capabilities(peer: Peer): number {
-    return this.find(peer)?.capabilities ?? this.assumedCapabilities;
+    return this.find(peer)?.capabilities ?? this.mode.assumedCapabilities;
   }
 
   dialect(peer: Peer): Dialect {
@@ -317,7 +316,7 @@ export class Peers extends PeerTable {
   }
 
   /** Returns whether a Status from the peer has revealed its dialect and capabilities. */
-  isDialectKnown(peer: Peer): boolean {
+  areCapabilitiesKnown(peer: Peer): boolean {
     return this.find(peer)?.dialect !== undefined;
   }
 

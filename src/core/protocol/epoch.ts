@@ -57,14 +57,10 @@ export function isEpoch(text: string): boolean {
   return EPOCH_PATTERN.test(text);
 }
 
-/**
- * Returns whether a node must reject an origin because of its epoch. In a cluster, the separator may appear only
- * between a name and an epoch. Outside a cluster, every epoch is forged.
- */
-export function hasInvalidEpoch(origin: string, isInCluster: boolean): boolean {
-  if (!isInCluster) return hasEpoch(origin);
+/** Returns whether the separator appears in an origin only between a name and an epoch, if at all. */
+export function isClusterOrigin(origin: string): boolean {
   const at = origin.indexOf(SEPARATOR);
-  return at === 0 || (at > 0 && !isEpoch(origin.slice(at + 1)));
+  return at < 0 || (at > 0 && isEpoch(origin.slice(at + 1)));
 }
 
 /** Draws the epoch for a new run of a node. */

@@ -157,9 +157,10 @@ export interface Status {
  * A packet that travels in the same protobuf message as a Status but has another purpose. `status` is the part that a
  * course node sees. It states the sender's capabilities, and covers no origins unless the kind says otherwise.
  */
-type StatusExtension = {
-  readonly status: Status;
-} /** Asks a peer to prove its address by echoing a number. A peer of unknown kind also gets the version vector. */ & (
+type StatusExtension = { readonly status: Status } & StatusPurpose;
+
+type StatusPurpose =
+  /** Asks a peer to prove its address by echoing a number. A peer of unknown kind also gets the version vector. */
   | { readonly kind: 'challenge'; readonly challenge: number }
   | { readonly kind: 'challengeResponse'; readonly response: number }
   /** Asks for an immediate reply with the peer's entries for the origins that `status` lists. */
@@ -175,8 +176,7 @@ type StatusExtension = {
   /** Sent only to peers that announced `Capability.history`. */
   | { readonly kind: 'history'; readonly history: HistoryMessage }
   /** Acknowledges an origin's route rumor. Only nodes of the reference dialect send it. */
-  | { readonly kind: 'routeRumorAck'; readonly origin: string }
-);
+  | { readonly kind: 'routeRumorAck'; readonly origin: string };
 
 export type StatusContent = Status | StatusExtension;
 
@@ -584,6 +584,14 @@ export function withoutIntroduction(packet: StatusPacket): StatusContent {
 export function statusOf(packet: StatusPacket): Status {
   if (packet.kind === 'status') return packet;
   return packet.kind === 'introduction' ? statusOf(packet.content) : packet.status;
+}
+
+/** Returns the version vector that a packet asks its receiver to compare, if any. A reply may have a partial vector. */
+export function vectorOf(packet: StatusContent): Status | undefined {
+  if (packet.kind === 'status' || packet.kind === 'capabilityQuery' || packet.kind === 'fingerprints')
+    return statusOf(packet);
+  const isReply = packet.kind === 'challengeResponse' || packet.kind === 'pollReply';
+  return isReply && packet.status.want.length > 0 ? packet.status : undefined;
 }
 
 /** The next ID with which a partial Status declines an origin that its sender has evicted or considers expired. */

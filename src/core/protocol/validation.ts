@@ -8,7 +8,7 @@ import {
   isPlainText,
   isValidAttribute,
 } from './content.js';
-import { epochOf, hasInvalidEpoch, isEpoch } from './epoch.js';
+import { epochOf, isEpoch } from './epoch.js';
 import { invalidRequest, limitError, PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
@@ -45,7 +45,8 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'routeRumor':
       if (packet.id < 1 || packet.id > LIMITS.maxRumorId) return 'bad-id';
       if (packet.content !== undefined && !hasValidAttributes(packet.content)) return 'malformed';
-      return isValidName(packet.origin) ? undefined : 'bad-name';
+      if (!isValidName(packet.origin)) return 'bad-name';
+      return hasValidClusterFields(packet) ? undefined : 'bad-epoch';
     case 'private':
     case 'dataRequest':
     case 'dataReply':
@@ -93,20 +94,16 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   }
 }
 
-/** Returns whether the epochs are valid in a packet that could add an origin or a rumor to a node. */
-export function hasValidEpochs(packet: Packet, isInCluster: boolean): boolean {
-  if (isRumor(packet)) return hasValidEpoch(packet, isInCluster);
-  if (packet.kind === 'tree') return !packet.entries.some(({ origin }) => hasInvalidEpoch(origin, isInCluster));
-  if (packet.kind === 'introduction') return hasValidEpochs(packet.content, isInCluster);
-  if (packet.kind !== 'history') return true;
-  return packet.history.ranges.every(({ origin }) => !hasInvalidEpoch(origin, isInCluster));
+/** Returns whether `isValid` holds for every origin that a packet could add to a node. */
+export function hasValidOrigins(packet: Packet, isValid: (origin: string) => boolean): boolean {
+  if (isRumor(packet)) return isValid(packet.origin);
+  if (packet.kind === 'tree') return packet.entries.every(({ origin }) => isValid(origin));
+  if (packet.kind === 'introduction') return hasValidOrigins(packet.content, isValid);
+  return packet.kind !== 'history' || packet.history.ranges.every(({ origin }) => isValid(origin));
 }
 
-/** Returns whether a rumor's epoch and cluster fields, if it has any, are valid. */
-function hasValidEpoch({ origin, content, cluster }: Rumor, isInCluster: boolean): boolean {
-  if (hasInvalidEpoch(origin, isInCluster)) return false;
+function hasValidClusterFields({ origin, content, cluster }: Rumor): boolean {
   if (cluster === undefined) return true;
-  if (!isInCluster && content !== undefined && !isPlainText(content)) return false;
   const { requestId, previous } = cluster;
   if (requestId.length > LIMITS.requestIdLength) return false;
   if (previous === undefined) return true;
@@ -173,9 +170,13 @@ export function toPrivateText(content: Content): string {
   );
 }
 
-/** Throws INVALID_STATE outside a cluster, and INVALID_REQUEST for an invalid topic, if a message has attributes. */
-export function validateAttributes(content: Content, isInCluster: boolean): void {
-  if (!isInCluster && !isPlainText(content)) throw clusterRequiredError();
+/** Throws INVALID_STATE if a content requires a cluster. */
+export function checkPlainText(content: Content): void {
+  if (!isPlainText(content)) throw clusterRequiredError();
+}
+
+/** Throws INVALID_REQUEST if an attribute of a content is invalid. */
+export function validateAttributes(content: Content): void {
   for (const name of ATTRIBUTE_NAMES) validateAttribute(name, content.attributes[name]);
 }
 

@@ -12,7 +12,7 @@ import type { Peer } from '../protocol/peer.js';
  */
 export type LogEntry<From = Peer> = Acceptance<From> &
   (
-    | { readonly kind: 'message'; readonly message: Message }
+    | { readonly kind: 'message'; readonly message: LoggedMessage }
     /** A message that repeats a request that is already in the log. Peers receive the message, but users do not. */
     | { readonly kind: 'retry'; readonly message: MessageRumor }
     | { readonly kind: 'gap'; readonly origin: string; readonly gap: SkippedRange }
@@ -34,7 +34,7 @@ interface Acceptance<From> {
 }
 
 /** Anything that a node delivers to its users. */
-export type Message = MessageRumor | UnnumberedMessage;
+export type LoggedMessage = MessageRumor | UnnumberedMessage;
 
 /** A private message or a message of simple mode. These messages have no IDs and are not replicated. */
 interface UnnumberedMessage {
@@ -54,7 +54,7 @@ export interface SkippedRange {
 }
 
 /** The kinds of entries that users see. */
-export type LogEntryKind = Message['kind'] | 'gap';
+export type LogEntryKind = LoggedMessage['kind'] | 'gap';
 
 /** The properties of an entry that are needed without its payload. A retry is summarized like any other rumor. */
 export interface EntrySummary {

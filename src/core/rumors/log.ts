@@ -27,6 +27,8 @@ export class MessageLog {
    * field is only declared, so that it takes no space in other logs.
    */
   declare evicted?: LogEntry[];
+  /** Set together with `durable`. The field is only declared, so that it takes no space in other logs. */
+  declare private gate?: AppendListener;
   private entries: (LogEntry | undefined)[] = [];
   /** Position of `entries[0]`. The slots of evicted entries stay in the array until they make up half of it. */
   private firstPosition = 0;
@@ -75,16 +77,23 @@ export class MessageLog {
   }
 
   /** Persists all later entries to `durable`, and evicts the restored entries that exceed the limits. */
-  attach(durable: DurableLog): void {
+  attach(durable: DurableLog, gate?: AppendListener): void {
     this.durable = durable;
+    if (gate !== undefined) this.gate = gate;
     this.evictExcess();
+  }
+
+  /** Writes an entry to the disk, if there is one. Use `append` for any entry but a route rumor. */
+  persist(entry: DurableEntry): void {
+    this.durable?.append(entry);
+    this.gate?.onAppended(entry);
   }
 
   /** Appends an entry and returns its position. */
   append(entry: LogEntry): number {
     const position = this.next;
     const summary = summarize(entry);
-    this.durable?.append(entry);
+    this.persist(entry);
     this.entries = append(this.entries, entry);
     this.bytes += summary.size;
     const key = indexKey(summary);
@@ -169,6 +178,11 @@ export class MessageLog {
 interface LogSelection {
   readonly kind?: LogEntryKind | undefined;
   readonly topic?: string | undefined;
+}
+
+export interface AppendListener {
+  /** Called after an entry has been passed to the `DurableLog`. */
+  onAppended(entry: DurableEntry): void;
 }
 
 interface EvictionListener {

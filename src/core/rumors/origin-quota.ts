@@ -37,7 +37,7 @@ interface QuotaTable {
   readonly origins: readonly Origin[];
   /** Number of origins that were first learned from a discovered peer. */
   countByDiscoveredPeers: number;
-  readonly listener: { removeOrigins(names: readonly string[]): void };
+  remove(names: readonly string[]): void;
 }
 
 /** Returns how many origins discovered peers may introduce to a table of `capacity` origins. */
@@ -113,7 +113,7 @@ export class OriginQuota implements Timer {
         if (group.length < level || victims.length === count) break;
         victims.push(group[group.length - level] as string);
       }
-    this.table.listener.removeOrigins(victims);
+    this.table.remove(victims);
   }
 
   /**

@@ -96,10 +96,7 @@ export class Origin {
     return this.cachedWant;
   }
 
-  /**
-   * The ID after the origin's last rumor with a payload. Nodes of the reference dialect report this value as the next
-   * ID, because they reuse the IDs of route rumors.
-   */
+  /** The ID after the origin's last message. */
   get nextMessageId(): number {
     return this.messages.lastId + 1;
   }
@@ -138,13 +135,9 @@ export class Origin {
     this.messages.add(id, position);
   }
 
-  /**
-   * Returns the exclusive upper bound of the IDs that can be sent to a peer whose next ID is `from`. The range stops at
-   * lost messages, and excludes trailing route rumors if the peer uses the reference dialect.
-   */
-  sendableEnd(from: number, dialect: Dialect): number {
-    const { lostRange } = this;
-    const end = dialect === 'reference' ? Math.max(this.nextMessageId, this.firstRecentId) : this.nextId;
+  /** Returns the end (exclusive) of the IDs from `from` on that can be sent to a peer. It stops at lost messages. */
+  sendableEnd(from: number): number {
+    const { lostRange, nextId: end } = this;
     if (lostRange === undefined || from >= lostRange.to || this.sendsPlaceholders) return end;
     const first = Math.max(from, lostRange.from);
     return Math.min(end, this.firstLost(first, Math.min(lostRange.to, first + MAX_SCANNED_IDS)));

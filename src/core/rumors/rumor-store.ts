@@ -14,7 +14,7 @@
 import { append } from '../collections.js';
 import { type Content, isSameContent } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
-import { hasInvalidEpoch, nodeNameOf } from '../protocol/epoch.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
@@ -30,14 +30,18 @@ import {
   want,
 } from '../protocol/packet.js';
 import { isValidName } from '../protocol/validation.js';
-import type { EpochIndex } from './epoch-index.js';
-import { type DataLossScope, type DurableLog, MessageLog, type RestoredState } from './log.js';
+import {
+  type AppendListener,
+  type DataLossScope,
+  type DurableLog,
+  MessageLog,
+  type RestoredOrigin,
+  type RestoredState,
+} from './log.js';
 import { type EntrySummary, type LogEntry, summarize } from './log-entry.js';
 import type { MessageIndex } from './message-index.js';
 import { Origin } from './origin.js';
-import { OriginExpiry } from './origin-expiry.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
-import { RetryFilter } from './retry-filter.js';
 import { Tombstones } from './tombstones.js';
 
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
@@ -61,25 +65,21 @@ export class RumorStore {
    */
   private earlyBytes = 0;
   private messageLog: MessageLog | undefined;
-  private retries: RetryFilter | undefined;
   private sortedCache: readonly Origin[] | undefined;
   /** Number of origins that were first learned from a discovered peer. */
   countByDiscoveredPeers = 0;
   /** Created when the origin table is half full, because the per-peer quotas have no effect before that. */
   private quota: OriginQuota | undefined;
   private tombstones: Tombstones | undefined;
-  /** Set only in a cluster. */
-  expiry: OriginExpiry | undefined;
 
   constructor(
     private readonly context: Context,
     private readonly peers: Introducers,
-    private readonly limits: MemoryLimits,
+    readonly limits: MemoryLimits,
     /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
     readonly spreadsOutOfOrder: boolean,
-    readonly listener: OriginListener,
-    /** The origins by node name, or undefined outside a cluster. */
-    readonly epochs?: EpochIndex,
+    private readonly listener: OriginListener,
+    private readonly policy: OriginPolicy,
   ) {}
 
   find(name: string): Origin | undefined {
@@ -90,12 +90,7 @@ export class RumorStore {
 
   /** Returns the origin under which the named node has published most recently. */
   findLatest(name: string): Origin | undefined {
-    return this.epochs === undefined ? this.find(name) : this.epochs.findLatest(name);
-  }
-
-  /** Returns the publication time of an origin's newest rumor in Unix milliseconds, or 0 if it is unknown. */
-  publishedAtOf(origin: Origin): number {
-    return this.expiry?.publishedAt(origin) ?? origin.lastMessage?.cluster?.publishedAt ?? 0;
+    return this.policy.findLatest(name);
   }
 
   /** The origins sorted by name, in UTF-16 code unit order. */
@@ -111,11 +106,10 @@ export class RumorStore {
   }
 
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
-  restore(restored: RestoredState, durable: DurableLog): void {
+  restore(restored: RestoredState, durable: DurableLog, gate: AppendListener): void {
     const { entries, losses } = restored;
     this.log.restore(entries);
     this.restoreOrigins(restored);
-    for (const origin of this.origins) this.epochs?.update(origin, this.publishedAtOf(origin));
     this.losses = losses;
     for (const origin of this.origins)
       if (losses === 'all' || (losses === 'own' && origin.name === this.context.origin)) origin.markLost();
@@ -123,7 +117,7 @@ export class RumorStore {
     // Before the restart, the node had already published messages with higher IDs than the lost ones.
     if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
-    this.log.attach(durable);
+    this.log.attach(durable, gate);
   }
 
   /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
@@ -186,7 +180,7 @@ export class RumorStore {
   }
 
   /**
-   * Gives up on an origin's rumors below `nextId` and appends a gap to the log. Use `Node.skipOrigin`, which also
+   * Gives up on an origin's rumors below `nextId` and appends a gap to the log. Use `Broadcast.skipOrigin`, which also
    * accepts the buffered rumors that follow the gap.
    */
   skip(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
@@ -213,11 +207,10 @@ export class RumorStore {
    * reason to drop it otherwise. A rumor that continues a removed origin adds that origin again.
    */
   screen(rumor: Rumor, from: Peer): DropReason | undefined {
-    const { tombstones, expiry } = this;
-    if ((tombstones === undefined && expiry === undefined) || this.find(rumor.origin) !== undefined) return undefined;
-    const nextId = tombstones?.nextIdOf(rumor.origin);
+    if (this.find(rumor.origin) !== undefined) return undefined;
+    const nextId = this.tombstones?.nextIdOf(rumor.origin);
     if (nextId !== undefined && rumor.id < nextId) return 'duplicate';
-    if (expiry?.refuses(rumor.origin, rumor.id + 1, rumor.cluster?.publishedAt)) return 'expired';
+    if (this.policy.refuses?.(rumor.origin, rumor.id + 1, rumor.cluster?.publishedAt)) return 'expired';
     return nextId === undefined || this.getOrAddOrigin(rumor.origin, from) !== undefined ? undefined : 'origins-full';
   }
 
@@ -228,7 +221,12 @@ export class RumorStore {
 
   /** Returns whether the rumors of an unknown origin below `nextId` were all accepted earlier or are too old. */
   declines(name: string, nextId: number): boolean {
-    return nextId <= Math.max(this.tombstones?.nextIdOf(name) ?? 1, this.expiry?.refusedEnd(name) ?? 0);
+    return nextId <= this.firstWantedId(name);
+  }
+
+  /** Like `nextIdOf`, but also passes over the rumors that were refused because they are too old. */
+  firstWantedId(name: string): number {
+    return Math.max(this.nextIdOf(name), this.policy.refusedEnd?.(name) ?? 0);
   }
 
   /** Returns whether to request an unknown origin from a peer whose next ID for that origin is `nextId`. */
@@ -238,7 +236,7 @@ export class RumorStore {
 
   /** Returns whether this node would accept a rumor whose origin is `name`. */
   isValidOrigin(name: string): boolean {
-    return isValidName(name) && !hasInvalidEpoch(name, this.epochs !== undefined);
+    return isValidName(name) && this.policy.isValidOrigin(name);
   }
 
   /** Returns the origin with this name, adding it if necessary. Returns undefined if `from` has exhausted its quota. */
@@ -274,21 +272,23 @@ export class RumorStore {
     this.quota?.charge(from);
     const origin = new Origin(name, from, this.freeSlots?.pop() ?? this.origins.length, this.log);
     this.origins = append(this.origins, origin);
-    this.expiry?.onAdded(origin);
-    this.epochs?.add(origin);
+    this.policy.onOriginAdded?.(origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > MAX_LINEAR_SEARCH_ORIGINS)
       this.byName = new Map(this.origins.map((each) => [each.name, each]));
     return origin;
   }
 
-  /**
-   * Replaces origins with tombstones. The caller must first discard all state that is stored under their slots.
-   *
-   * @returns The names of the origins whose tombstones were deleted to make room.
-   */
-  remove(origins: readonly Origin[]): readonly string[] {
-    const names = new Set(origins.map(({ name }) => name));
+  /** Replaces origins with tombstones and frees their slots. Their messages stay in the log. */
+  remove(removed: readonly string[]): void {
+    const origins = removed.flatMap((name) => this.find(name) ?? []);
+    if (origins.length === 0) return;
+    const { durable } = this.log;
+    for (const origin of origins) {
+      this.listener.onOriginRemoved(origin);
+      durable?.persistOrigin?.({ ...this.describe(origin), nextHop: undefined, isRemoved: true });
+    }
+    const names = new Set(removed);
     this.origins = this.origins.filter(({ name }) => !names.has(name));
     this.sortedCache = this.sortedCache?.filter(({ name }) => !names.has(name));
     this.reorderBuffer?.removeOrigins(names);
@@ -298,23 +298,32 @@ export class RumorStore {
       this.byName?.delete(name);
       (this.freeSlots ??= []).push(slot);
       this.earlyBytes -= origin.earlyBytes;
-      this.expiry?.onRemoved(origin);
-      this.epochs?.remove(origin);
+      this.policy.onOriginRemoved?.(origin);
       this.addTombstone(name, nextId, origin.hasMessages ? this.log.next : 0);
       if (introducedBy !== undefined && !this.peers.isTrusted(introducedBy))
         this.countByDiscoveredPeers = Math.max(0, this.countByDiscoveredPeers - 1);
     }
-    return this.tombstones?.trim(this.log.oldest) ?? [];
+    for (const name of this.tombstones?.trim(this.log.oldest) ?? []) durable?.forgetOrigin?.(name);
+  }
+
+  /**
+   * Returns the state of each origin that must be persisted separately, because it could not be rebuilt from the log
+   * after a restart. This applies if the origin's newest rumors are route rumors or have been evicted.
+   */
+  listOriginsBeyondLog(): readonly RestoredOrigin[] {
+    return this.origins
+      .filter(({ name, nextId, nextMessageId }) => name !== this.context.origin && nextId > nextMessageId)
+      .map((origin) => this.describe(origin));
+  }
+
+  private describe(origin: Origin): RestoredOrigin {
+    const { name, nextId, nextHop } = origin;
+    return { name, nextId, nextHop, publishedAt: this.policy.publishedAtOf?.(origin) };
   }
 
   private addTombstone(name: string, nextId: number, logEnd: number): void {
     this.tombstones ??= new Tombstones(TOMBSTONES_PER_ORIGIN * this.limits.origins);
     this.tombstones.add(name, nextId, logEnd);
-  }
-
-  /** Starts expiring origins whose newest rumor is older than `maxAgeMs`. Must be called before `restore`. */
-  startExpiry(context: Context & { readonly wallTime: number }, maxAgeMs: number): void {
-    this.expiry = new OriginExpiry(context, this, maxAgeMs, this.limits.origins);
   }
 
   /** Accepts and returns an origin's next rumor if it is in the reorder buffer. Otherwise, returns undefined. */
@@ -394,7 +403,7 @@ export class RumorStore {
       if (!isLive(name)) continue;
       const origin = this.restoreOrigin(name, nextHop);
       origin.continueAt(nextId, nextHop);
-      this.expiry?.record(origin, publishedAt);
+      this.policy.recordPublication?.(origin, publishedAt);
     }
   }
 
@@ -404,7 +413,7 @@ export class RumorStore {
     const nextHop = nodeNameOf(name) === this.context.name ? undefined : last.receivedFrom;
     const origin = this.restoreOrigin(name, first.receivedFrom);
     origin.restore(messages, nextHop);
-    this.expiry?.record(origin, origin.lastMessage?.cluster?.publishedAt);
+    this.policy.recordPublication?.(origin, origin.lastMessage?.cluster?.publishedAt);
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
@@ -479,30 +488,45 @@ export class RumorStore {
 
   private accept(origin: Origin, rumor: Rumor, from: Peer | undefined): void {
     origin.advance(rumor);
-    this.expiry?.record(origin, rumor.cluster?.publishedAt);
-    this.epochs?.update(origin, rumor.cluster?.publishedAt, rumor.cluster?.previous);
+    this.policy.onAccepted?.(origin, rumor);
     this.version++;
     if (rumor.kind === 'rumor') this.record(origin, rumor, from);
     else if (origin.name === this.context.origin)
-      this.log.durable?.append({ kind: 'route', rumor, receivedFrom: from, at: this.context.now });
+      this.log.persist({ kind: 'route', rumor, receivedFrom: from, at: this.context.now });
   }
 
   private record(origin: Origin, message: MessageRumor, receivedFrom: Peer | undefined): void {
-    const kind = this.isRetry(message) ? 'retry' : 'message';
+    const kind = this.policy.isRetry?.(message) ? 'retry' : 'message';
     origin.index(message.id, this.log.next);
     this.log.append({ kind, message, receivedFrom, at: this.context.now });
   }
-
-  private isRetry(message: MessageRumor): boolean {
-    if (this.epochs === undefined || !message.cluster?.requestId) return false;
-    this.retries ??= new RetryFilter(this.log, this.context.secureRandom('retries').next());
-    return this.retries.add(message);
-  }
 }
 
-/** Removes origins from the store and from all other components of the node. */
 export interface OriginListener {
-  removeOrigins(names: readonly string[]): void;
+  /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
+  onOriginRemoved(origin: Origin): void;
+}
+
+/** The part of `Mode` that concerns stored origins. Times are Unix milliseconds. */
+export interface OriginPolicy {
+  /** Returns whether a valid name may be an origin in this mode. */
+  isValidOrigin(name: string): boolean;
+  /** Returns the origin under which the named node has published most recently. */
+  findLatest(name: string): Origin | undefined;
+  onOriginAdded?(origin: Origin): void;
+  onOriginRemoved?(origin: Origin): void;
+  /** Called when a rumor becomes the newest rumor of its origin. */
+  onAccepted?(origin: Origin, rumor: Rumor): void;
+  /** Records a message, and returns whether it repeats an earlier request. */
+  isRetry?(message: MessageRumor): boolean;
+  /** Records the time of an origin's newest rumor, which was learned without the rumor. */
+  recordPublication?(origin: Origin, publishedAt: number | undefined): void;
+  /** Returns the time from which an origin ages. */
+  publishedAtOf?(origin: Origin): number | undefined;
+  /** Returns whether to refuse an unknown origin because the rumor before `nextId` is too old. */
+  refuses?(name: string, nextId: number, publishedAt: number | undefined): boolean;
+  /** Returns the ID below which the rumors of an unknown origin have been refused, or 0. */
+  refusedEnd?(name: string): number;
 }
 
 /**

@@ -60,27 +60,15 @@ export class LocalVersionVector {
    * Returns a single Status for a peer that does not support partial vectors. If the vector exceeds `bytes`, the Status
    * lists the origins in `first`, followed by as many others as fit.
    */
-  toSingleStatus(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
-    if (!isForReference && this.fits(bytes)) return this.all();
-    if (first.length > 0) return this.truncate(first, bytes, isForReference);
-    const { version } = this.rumors;
-    const isSame =
-      lastTruncated.vector?.deref() === this && lastTruncated.version === version && lastTruncated.bytes === bytes;
-    if (!isSame || lastTruncated.isForReference !== isForReference)
-      lastTruncated = {
-        vector: new WeakRef(this),
-        version,
-        bytes,
-        isForReference,
-        status: this.truncate(first, bytes, isForReference),
-      };
-    return lastTruncated.status;
-  }
-
-  private truncate(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
-    if (isForReference) return this.forReference(first, bytes);
+  toSingleStatus(first: readonly Origin[], bytes: number): Status {
+    if (this.fits(bytes)) return this.all();
     // Mark the Status as partial in case the peer turns out to support extensions. Other peers ignore the mark.
-    return this.fillStatus(first, bytes, this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS);
+    const scope = this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS;
+    if (first.length > 0) return this.fill(first, bytes, scope);
+    const { version } = this.rumors;
+    if (lastTruncated?.vector.deref() !== this || lastTruncated.version !== version || lastTruncated.bytes !== bytes)
+      lastTruncated = { vector: new WeakRef(this), version, bytes, status: this.fill(first, bytes, scope) };
+    return lastTruncated.status;
   }
 
   /** Returns a Status that contains only the given entries. */
@@ -96,19 +84,8 @@ export class LocalVersionVector {
     return status([want], this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.capabilities);
   }
 
-  /**
-   * Returns a Status for a peer that uses the reference dialect. Such peers reuse the IDs of route rumors, so route
-   * rumors after an origin's last message are not counted. The Status lists the origins in `first`, followed by as many
-   * others as fit.
-   */
-  private forReference(first: readonly Origin[], bytes: number): Status {
-    return this.fillStatus(first, bytes, ALL_ORIGINS, (origin) => {
-      const nextId = origin.nextMessageId;
-      return nextId === origin.nextId ? origin.want : want(origin.name, nextId);
-    });
-  }
-
-  private fillStatus(
+  /** Returns a Status that lists the origins in `first`, followed by as many others as fit in `bytes` bytes. */
+  fill(
     first: readonly Origin[],
     bytes: number,
     scope: StatusScope,
@@ -155,13 +132,7 @@ const EMPTY_STATUS = status([]);
  */
 const fullStatusCache = Array.from({ length: 64 }, (): FullStatus => ({ status: EMPTY_STATUS, bytes: 0 }));
 /** The most recent truncated Status of any node, cached because a node often sends the same Status to many peers. */
-let lastTruncated: TruncatedStatus = {
-  vector: undefined,
-  version: -1,
-  bytes: 0,
-  isForReference: false,
-  status: EMPTY_STATUS,
-};
+let lastTruncated: TruncatedStatus | undefined;
 
 interface FullStatus {
   readonly status: Status;
@@ -170,10 +141,9 @@ interface FullStatus {
 }
 
 interface TruncatedStatus {
-  readonly vector: WeakRef<LocalVersionVector> | undefined;
+  readonly vector: WeakRef<LocalVersionVector>;
   readonly version: number;
   readonly bytes: number;
-  readonly isForReference: boolean;
   readonly status: Status;
 }
 

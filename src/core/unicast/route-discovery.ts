@@ -157,7 +157,7 @@ export class RouteDiscovery {
   }
 
   private isUnknown(peer: Peer): boolean {
-    return !this.parts.peers.isDialectKnown(peer) && !this.parts.peers.isUnvalidated(peer);
+    return !this.parts.peers.areCapabilitiesKnown(peer) && !this.parts.peers.isUnvalidated(peer);
   }
 
   /**
@@ -170,7 +170,7 @@ export class RouteDiscovery {
     const queriedAt = this.queriedAt.get(peer) ?? Number.NEGATIVE_INFINITY;
     if (context.now - queriedAt < settings.ackTimeout || !this.floodLimiter.tryAcquire(NO_PEER, context.now)) return;
     setBounded(this.queriedAt, peer, context.now, LIMITS.routeFloodRate);
-    const status = this.parts.vector.toSingleStatus([], settings.maxStatusBytes, false);
+    const status = this.parts.vector.toSingleStatus([], settings.maxStatusBytes);
     context.outbox.send({ kind: 'capabilityQuery', status }, peer);
   }
 }

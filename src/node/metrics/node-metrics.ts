@@ -7,12 +7,12 @@ import { DROP_REASONS, GAP_REASONS } from '../../core/protocol/events.js';
 import type { LimitName } from '../../core/protocol/limits.js';
 import { MEMBER_CHANGE_REASONS, MEMBER_STATES } from '../../core/protocol/member.js';
 import type { LogEntryKind } from '../../core/rumors/log-entry.js';
-import { readEntry } from '../../core/rumors/log-reader.js';
 import { VERSION } from '../../version.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
 import { findReadinessProblem } from '../control/readiness.js';
 import { LIMIT_EFFECTS, type LimitMonitor } from '../limit-monitor.js';
+import { readEntry } from '../log-reader.js';
 import type { MetricRegistry, Sample } from './metric-registry.js';
 
 /**

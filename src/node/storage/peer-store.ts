@@ -103,8 +103,8 @@ export class PeerStore {
     // An isolated node keeps the members that it knew last.
     const members = node.membership?.listRejoinAddresses() ?? [];
     if (members.length > 0) this.store.setMetadata(MEMBERS_KEY, JSON.stringify([...members].sort()));
-    this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.losses);
-    for (const origin of node.listOriginsBeyondLog())
+    this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.rumors.losses);
+    for (const origin of node.rumors.listOriginsBeyondLog())
       if (isLast) this.recordOrigin(origin);
       else this.recordOrigin(origin, MIN_RECORDED_ID_ADVANCE, node.settings.originExpiry * MIN_RECORDED_AGE_FRACTION);
   }
@@ -125,7 +125,11 @@ export class PeerStore {
       const address = formatAddress(peer);
       const name = configured ? names.nameOf(peer) : address;
       if (configured && !this.given.has(name)) known.set(name, 'configured');
-      else if (!node.isUnvalidated(peer) && !node.isLinked(peer) && (heardAt !== undefined || this.peers.has(address)))
+      else if (
+        !node.peers.isUnvalidated(peer) &&
+        !node.peers.isLinked(peer) &&
+        (heardAt !== undefined || this.peers.has(address))
+      )
         known.set(address, 'learnt');
     }
     return known;

@@ -17,9 +17,9 @@ import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers 
 import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { originOf } from '../../core/protocol/epoch.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { readEntry } from '../../core/rumors/log-reader.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
+import { readEntry } from '../../node/log-reader.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
 import { createPacer } from '../engines/time-slicing.js';

@@ -186,7 +186,7 @@ function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) 
   const isNew = newest !== undefined && newest !== first.current;
   return (
     <p class="visually-hidden" role="status">
-      {isNew && `${newest.origin}: ${formatPayload(newest)}`}
+      {isNew && `${newest.origin}: ${formatPayload(newest.data ?? newest.text)}`}
     </p>
   );
 }
@@ -287,7 +287,7 @@ class MessageRow extends Component<MessageRowProps> {
           {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}
         </p>
         <p class="text" dir="auto">
-          {data !== undefined && <code>{formatPayload({ text, data })}</code>}
+          {data !== undefined && <code>{formatPayload(data)}</code>}
           {splitLinks(escapeInvisible(text)).map((part) =>
             part.isLink ? (
               <a href={part.text} target="_blank" rel="noopener noreferrer nofollow">

@@ -5,11 +5,11 @@
 import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
 import { checkStrategy, customStrategyFactory } from '../../core/dissemination/custom-strategy.js';
 import type {
-  Rumor,
   Strategy,
   StrategyContext,
   StrategyFactory,
   StrategyParameters,
+  StrategyRumor,
 } from '../../core/dissemination/strategy.js';
 import type { Engine } from '../../testbed/engines/engine.js';
 import type { NetworkObserver } from '../../testbed/engines/network-observer.js';
@@ -136,7 +136,7 @@ function strategyOf({ default: create, parameters = {} }: StrategyExports, log: 
  * was lost.
  */
 interface Transmission {
-  readonly rumor: Rumor;
+  readonly rumor: StrategyRumor;
   readonly at: number;
   readonly from: number;
   readonly to: number;
@@ -150,7 +150,7 @@ const MAX_TRANSMISSIONS = 50_000;
 class SendLog implements NetworkObserver {
   readonly sent: Transmission[] = [];
   /** Rumors that have been queued but not yet sent. Their packets leave in this order at the end of the node's step. */
-  private readonly queued: Rumor[] = [];
+  private readonly queued: StrategyRumor[] = [];
 
   /**
    * Patches a strategy's context to record calls to `send`. Also removes `connect` so that the topology stays fixed.

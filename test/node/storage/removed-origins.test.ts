@@ -14,7 +14,7 @@ const a = peer(1);
 test('an evicted origin stays evicted after a restart, and continues after another one', () => {
   const disk = new TestLogDisk();
   let ann = new StorageHarness(disk, { seed: 1 });
-  ann.node.receive(a, rumor('Bob', 1, 'x')).run((core) => core.removeOrigins(['Bob']));
+  ann.node.receive(a, rumor('Bob', 1, 'x')).run((core) => core.rumors.remove(['Bob']));
   ann.close();
   ann = new StorageHarness(disk, { seed: 2 });
   expect(ann.node.receive(a, rumor('Bob', 1, 'x')).node.vector()).toEqual([]);

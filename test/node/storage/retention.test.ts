@@ -27,7 +27,7 @@ test.each([
   { what: 'original encodings', content: createContent('x'.repeat(500)), raw: new Uint8Array(600).fill(1) },
 ])('a full log retains the same messages with $what after a restart', ({ content, requestId, raw }) => {
   const disk = new TestLogDisk();
-  const options = { seed: 1, cluster: 'red', memory: 160_000, settings: { extensions: 1 } };
+  const options = { seed: 1, cluster: 'red', memory: 160_000, settings: { extensions: true } };
   const first = new StorageHarness(disk, options);
   const origin = joinOrigin('Bob', '1'.repeat(16));
   for (let id = 1; id <= 2_000 && first.node.node.log.oldest < 3; id++) {

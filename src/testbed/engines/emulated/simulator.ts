@@ -280,7 +280,7 @@ export abstract class Simulator implements Outbox {
       this.emit(rejection);
       return undefined;
     }
-    const packet = this.decoded.read(bytes, node.peerDialect(from));
+    const packet = this.decoded.read(bytes, node.peers.dialect(from));
     if (typeof packet !== 'string') return packet;
     this.emit({ kind: 'dropped', reason: packet, from, bytes: bytes.length });
     return undefined;
@@ -396,7 +396,7 @@ export abstract class Simulator implements Outbox {
     const { cluster, encrypted } = this.options;
     if (encrypted === true) return this.encryption.send(packet, encode(packet, 'course'), to);
     if (this.datagramObservers.length === 0) return this.transmit(packet, to, this.overheadBytes + size);
-    const dialect = packet.kind === 'private' ? this.node(this.current).peerDialect(to) : 'course';
+    const dialect = packet.kind === 'private' ? this.node(this.current).peers.dialect(to) : 'course';
     const bytes = withClusterHeader(encode(packet, dialect), cluster);
     this.transmit(bytes, to, bytes.length);
   }

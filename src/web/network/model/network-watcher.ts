@@ -331,7 +331,7 @@ class RumorLoader {
     await model.enqueueUpdate(() => {
       for (const message of messages) {
         const rumor = model.rumors.find(rumorKey(originOf(message), message.id));
-        if (rumor !== undefined) rumor.text = formatPayload(message);
+        if (rumor !== undefined) rumor.text = formatPayload(message.data ?? message.text);
       }
     });
   }

@@ -156,7 +156,7 @@ export class RumorTracker {
     nodes: NodeTable,
   ): TrackedRumor {
     const record = this.intern(originOf({ origin, epoch }), id);
-    record.text = formatPayload({ text, data }) || record.text;
+    record.text = formatPayload(data ?? text) || record.text;
     record.source = nodes.find(node);
     record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);
     record.reportedReplicas = replicaCount;

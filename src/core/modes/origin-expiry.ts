@@ -8,10 +8,11 @@
 // newest rumor (see `Delivery.onDeclined`). If that rumor is recent, the old rumors are accepted after all.
 
 import { setBounded } from '../collections.js';
+import { type NodeComponents } from '../delivery/components.js';
 import type { Context } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { Timer } from '../protocol/timers.js';
-import type { Origin } from './origin.js';
+import type { Origin } from '../rumors/origin.js';
 
 /** Number of checks for stale origins per `originExpiry`. */
 const CHECKS_PER_EXPIRY = 8;
@@ -20,13 +21,6 @@ const MAX_CHECK_INTERVAL_MS = 60_000;
 /** The value in `OriginExpiry.refused` for an origin that has turned out to be active. */
 const ACTIVE = 0;
 
-/** The parts of `RumorStore` that `OriginExpiry` uses. */
-interface ExpiryTable {
-  readonly origins: readonly Origin[];
-  version: number;
-  readonly listener: { removeOrigins(names: readonly string[]): void };
-}
-
 /** Tracks when each origin last published, and removes the origins that have expired. */
 export class OriginExpiry implements Timer {
   /** Publication time of each origin's newest rumor, in Unix milliseconds. */
@@ -34,14 +28,8 @@ export class OriginExpiry implements Timer {
   /** For each unknown origin whose rumors were refused, the ID after the highest refused ID, or `ACTIVE`. */
   private readonly refused = new Map<string, number>();
 
-  /** @param capacity Maximum number of refused origins to remember. */
-  constructor(
-    private readonly context: Context & { readonly wallTime: number },
-    private readonly table: ExpiryTable,
-    private readonly maxAgeMs: number,
-    private readonly capacity: number,
-  ) {
-    context.timers.arm(this, context.now);
+  constructor(private readonly parts: NodeComponents) {
+    parts.context.timers.arm(this, parts.context.now);
   }
 
   publishedAt(origin: Origin): number | undefined {
@@ -51,15 +39,15 @@ export class OriginExpiry implements Timer {
   /** Records a publication time. A time in the future counts as now, so that it cannot postpone the expiry. */
   record(origin: Origin, publishedAt: number | undefined): void {
     if (publishedAt === undefined) return;
-    const { wallTime, outbox } = this.context;
-    if (publishedAt > wallTime + LIMITS.clockSkewMs) outbox.onLimit?.('clockSkewMs');
+    const { wallTime } = this.parts;
+    if (publishedAt > wallTime + LIMITS.clockSkewMs) this.parts.context.outbox.onLimit?.('clockSkewMs');
     this.times.set(origin, Math.max(this.times.get(origin) ?? 0, Math.min(publishedAt, wallTime)));
     if (!this.isOld(publishedAt)) origin.isStale = false;
   }
 
   /** Returns whether something that was published at this time, in Unix milliseconds, is older than the expiry age. */
   isOld(publishedAt: number): boolean {
-    return this.context.wallTime - publishedAt > this.maxAgeMs;
+    return this.parts.wallTime - publishedAt > this.parts.settings.originExpiry;
   }
 
   /**
@@ -70,7 +58,7 @@ export class OriginExpiry implements Timer {
     const refusedEnd = this.refused.get(name);
     if (refusedEnd === ACTIVE) return false;
     const isOld = publishedAt !== undefined && this.isOld(publishedAt);
-    if (isOld) setBounded(this.refused, name, Math.max(refusedEnd ?? 0, nextId), this.capacity);
+    if (isOld) setBounded(this.refused, name, Math.max(refusedEnd ?? 0, nextId), this.parts.rumors.limits.origins);
     else if (refusedEnd !== undefined && (publishedAt !== undefined || nextId > refusedEnd))
       this.refused.set(name, ACTIVE);
     return isOld;
@@ -90,18 +78,21 @@ export class OriginExpiry implements Timer {
   }
 
   fire(now: number): void {
-    const { context, table } = this;
-    context.timers.arm(this, now + Math.min(MAX_CHECK_INTERVAL_MS, Math.ceil(this.maxAgeMs / CHECKS_PER_EXPIRY)));
+    const { context, rumors, settings } = this.parts;
+    context.timers.arm(
+      this,
+      now + Math.min(MAX_CHECK_INTERVAL_MS, Math.ceil(settings.originExpiry / CHECKS_PER_EXPIRY)),
+    );
     const expired: string[] = [];
-    for (const origin of table.origins) {
+    for (const origin of rumors.origins) {
       // If no rumor has stated a time, the age counts from the first check.
-      const publishedAt = this.times.get(origin) ?? context.wallTime;
+      const publishedAt = this.times.get(origin) ?? this.parts.wallTime;
       this.times.set(origin, publishedAt);
       const isStale = this.isOld(publishedAt);
-      if (isStale !== origin.isStale) table.version++;
+      if (isStale !== origin.isStale) rumors.version++;
       origin.isStale = isStale;
       if (isStale && origin.name !== context.origin && !origin.hasMessages) expired.push(origin.name);
     }
-    table.listener.removeOrigins(expired);
+    rumors.remove(expired);
   }
 }

@@ -11,10 +11,13 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { Peer } from '../protocol/context.js';
 import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
+import { type GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
+import { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+import { OriginExpiry } from './origin-expiry.js';
 
 /** The first message of an epoch, which is waiting for the end of the previous epoch. */
 interface HeldMessage {
@@ -32,11 +35,10 @@ interface HeldMessage {
   isPollAnswered: boolean;
 }
 
-interface EpochOrderHost {
-  /** Processes a message again that no longer has to wait. */
-  handle(rumor: Rumor, from: Peer): void;
-  /** Skips the missing rumors of a previous epoch. Returns false if the origin table has no room for the epoch. */
-  skip(origin: string, link: PreviousEpoch, from: Peer): boolean;
+/** The parts of `Broadcast` that `EpochOrder` uses. */
+export interface EpochOrderHost {
+  readonly receiver: { handle(rumor: Rumor, from: Peer): void; ignore(rumor: Rumor, from: Peer): void };
+  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
 
 /** Holds the first message of each epoch until the node has the previous epoch. Created on first use. */
@@ -48,18 +50,18 @@ export class EpochOrder implements Timer {
   constructor(
     private readonly parts: NodeComponents,
     private readonly host: EpochOrderHost,
+    private readonly expiry: OriginExpiry | undefined,
   ) {}
 
   /** Holds a rumor if it must wait for the previous epoch. Returns whether the rumor is held. */
-  hold(rumor: Rumor, from: Peer): boolean {
-    const link = rumor.cluster?.previous;
-    if (link === undefined || rumor.id < this.nextIdOf(rumor.origin)) return false;
+  hold(rumor: Rumor, link: PreviousEpoch, from: Peer): boolean {
+    if (rumor.id < this.nextIdOf(rumor.origin)) return false;
     const { context, peers, vector } = this.parts;
     const previous = joinOrigin(nodeNameOf(rumor.origin), link.epoch);
     const nextId = this.nextIdOf(previous);
     if (nextId > link.lastId) return false;
-    if (this.hasExpired(previous, link) && peers.isValidated(from) && this.host.skip(previous, link, from))
-      return false;
+    if (this.hasExpired(previous, link) && peers.isValidated(from) && this.skip(previous, link, from)) return false;
+    this.host.receiver.ignore(rumor, from);
     const earlier = this.held.get(rumor.origin);
     if (earlier !== undefined && (peers.isValidated(earlier.from) || !peers.isValidated(from))) return true;
     if (earlier === undefined && this.held.size >= LIMITS.heldEpochs) {
@@ -89,7 +91,7 @@ export class EpochOrder implements Timer {
       for (const { rumor, from, previous, link } of [...this.held.values()]) {
         if (this.nextIdOf(previous) <= link.lastId) continue;
         this.held.delete(rumor.origin);
-        this.host.handle(rumor, from);
+        this.host.receiver.handle(rumor, from);
       }
     }
   }
@@ -130,7 +132,17 @@ export class EpochOrder implements Timer {
     this.held.delete(rumor.origin);
     const { context, peers } = this.parts;
     if (!peers.isValidated(from)) context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
-    else if (this.host.skip(previous, link, from)) this.host.handle(rumor, from);
+    else if (this.skip(previous, link, from)) this.host.receiver.handle(rumor, from);
+  }
+
+  /** Skips the unavailable end of a previous epoch. Returns false if the origin table has no room for the epoch. */
+  private skip(name: string, { lastId, publishedAt }: PreviousEpoch, from: Peer): boolean {
+    const origin = this.parts.rumors.getOrAddOrigin(name, from);
+    if (origin === undefined) return false;
+    // Without the time, the epoch would start to age again, and this node would offer it to joiners as recent.
+    if (publishedAt > 0) this.expiry?.record(origin, publishedAt);
+    this.host.skipOrigin(origin, lastId + 1, 'unavailable', from);
+    return true;
   }
 
   /** Asks the neighbors for their next IDs. An answer that is ahead makes the delivery layer request the rumors. */
@@ -147,7 +159,7 @@ export class EpochOrder implements Timer {
   /** Returns whether waiting is pointless, because this node would refuse the previous epoch's rumors as too old. */
   private hasExpired(previous: string, { publishedAt }: PreviousEpoch): boolean {
     const { rumors } = this.parts;
-    return rumors.find(previous) === undefined && publishedAt > 0 && rumors.expiry?.isOld(publishedAt) === true;
+    return rumors.find(previous) === undefined && publishedAt > 0 && this.expiry?.isOld(publishedAt) === true;
   }
 
   private nextIdOf(origin: string): number {

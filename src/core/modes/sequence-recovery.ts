@@ -15,9 +15,9 @@ import type { Context } from '../protocol/context.js';
 import type { MessageRumor, Status } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import type { RumorStore } from './rumor-store.js';
+import type { RumorStore } from '../rumors/rumor-store.js';
 
-interface Publisher {
+export interface Publisher {
   /** Publishes a message under this node's next ID. */
   publish(content: Content): void;
   /** Called when the node may start assigning IDs. */
@@ -74,12 +74,12 @@ export class SequenceRecovery implements Timer {
   private reissueDeadline: number | undefined;
 
   constructor(
-    private readonly context: Context & { readonly settings: Settings },
+    private readonly context: Context,
+    private readonly settings: Settings,
     private readonly rumors: RumorStore,
     start: RecoveryStart,
     private readonly publisher: Publisher,
   ) {
-    const { settings } = context;
     this.isSettled = !start.mustWait || settings.idRecoveryTimeout === 0;
     this.startedAt = context.now;
     this.restoredNextId = start.nextOwnId;
@@ -119,7 +119,7 @@ export class SequenceRecovery implements Timer {
    */
   onStatus(status: Status, isTrusted: boolean): void {
     const { name, now } = this.context;
-    this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.context.settings.idRecoveryTimeout;
+    this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.settings.idRecoveryTimeout;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
@@ -147,10 +147,10 @@ export class SequenceRecovery implements Timer {
    */
   onHistoryMissing(): void {
     if (this.isSettled || this.hasAwaitedHistory) return;
-    const { now, settings, timers } = this.context;
+    const { now, timers } = this.context;
     this.hasAwaitedHistory = true;
     this.claimedNextId = Math.max(this.claimedNextId, this.nextId + 1);
-    this.startedAt = now + 2 * settings.historyTimeout;
+    this.startedAt = now + 2 * this.settings.historyTimeout;
     timers.arm(this, this.startedAt);
   }
 
@@ -208,7 +208,7 @@ export class SequenceRecovery implements Timer {
    * it restarted.
    */
   private extendWait(): void {
-    const { idRecoveryTimeout } = this.context.settings;
+    const { idRecoveryTimeout } = this.settings;
     this.context.timers.arm(
       this,
       Math.min(this.context.now + idRecoveryTimeout, this.startedAt + MAX_TIMEOUT_FACTOR * idRecoveryTimeout),
@@ -221,7 +221,7 @@ export class SequenceRecovery implements Timer {
    */
   private reissueSoon(): void {
     const { now, timers } = this.context;
-    const { idRecoveryTimeout } = this.context.settings;
+    const { idRecoveryTimeout } = this.settings;
     if (idRecoveryTimeout === 0 && !this.isBehind && this.displaced === undefined) return this.reissue();
     this.reissueDeadline ??= now + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
     timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));

@@ -1,11 +1,11 @@
 // Reads the message log on behalf of users. The API, the library, the command line and the testbed all show entries
 // through this file, which hides retries and applies filters.
 
-import type { Content } from '../protocol/content.js';
-import { nodeNameOf } from '../protocol/epoch.js';
-import type { Peer } from '../protocol/peer.js';
-import type { MessageLog } from './log.js';
-import type { LogEntry, LogEntryKind, SkippedRange } from './log-entry.js';
+import type { Content } from '../core/protocol/content.js';
+import { nodeNameOf } from '../core/protocol/epoch.js';
+import type { Peer } from '../core/protocol/peer.js';
+import type { MessageLog } from '../core/rumors/log.js';
+import type { LogEntry, LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 
 /** A message or a gap as users see it. */
 export interface VisibleEntry<From = Peer> {

@@ -3,9 +3,10 @@
 // Epochs are random and therefore have no order. A node's latest epoch is the one that published most recently. If the
 // node's clock was set back, an epoch still replaces the epoch that its first message names as the previous one.
 
+import { type NodeComponents } from '../delivery/components.js';
 import { epochOf, nodeNameOf } from '../protocol/epoch.js';
 import type { PreviousEpoch } from '../protocol/packet.js';
-import type { Origin } from './origin.js';
+import type { Origin } from '../rumors/origin.js';
 
 interface NodeEpochs {
   readonly origins: Set<Origin>;
@@ -18,7 +19,7 @@ interface NodeEpochs {
 export class EpochIndex {
   private readonly byName = new Map<string, NodeEpochs>();
 
-  constructor(private readonly node: { readonly origin: string; readonly wallTime: number }) {}
+  constructor(private readonly parts: NodeComponents) {}
 
   /** Number of node names. It is lower than the number of origins if any node has published in several epochs. */
   get nodeCount(): number {
@@ -28,11 +29,6 @@ export class EpochIndex {
   /** Returns the origin of the named node's latest known epoch. */
   findLatest(name: string): Origin | undefined {
     return this.byName.get(name)?.latest;
-  }
-
-  /** Returns the origins of all known epochs of the named node. */
-  originsOf(name: string): Iterable<Origin> {
-    return this.byName.get(name)?.origins ?? [];
   }
 
   add(origin: Origin): void {
@@ -53,10 +49,10 @@ export class EpochIndex {
   /** Updates the latest epoch after a rumor was accepted or restored. `time` is its publication time, if known. */
   update(origin: Origin, time: number | undefined, previous?: PreviousEpoch): void {
     const epochs = this.byName.get(nodeNameOf(origin.name)) as NodeEpochs;
-    if (epochs.latest.name === this.node.origin) return;
+    if (epochs.latest.name === this.parts.context.origin) return;
     // A time in the future would keep an epoch the latest one long after it has ended.
-    const publishedAt = Math.min(time ?? 0, this.node.wallTime);
-    const isSuccessor = origin.name === this.node.origin || previous?.epoch === epochOf(epochs.latest.name);
+    const publishedAt = Math.min(time ?? 0, this.parts.wallTime);
+    const isSuccessor = origin.name === this.parts.context.origin || previous?.epoch === epochOf(epochs.latest.name);
     if (publishedAt < epochs.publishedAt && !isSuccessor) return;
     epochs.latest = origin;
     epochs.publishedAt = publishedAt;

@@ -8,7 +8,7 @@ import { contentKey } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MessageRumor } from '../protocol/packet.js';
-import type { MessageLog } from './log.js';
+import type { MessageLog } from '../rumors/log.js';
 
 /** Remembers the requests of at least the last `LIMITS.retryWindow` log entries. */
 export class RetryFilter {

@@ -1,0 +1,77 @@
+// Everything that differs between a node that is compatible with the EPFL course (CS-438) and a node in a cluster. The
+// constructor of `Node` chooses `CourseMode` or `ClusterMode` (see modes/), and no other code tests the mode.
+
+import type { Content } from './protocol/content.js';
+import type { DropReason } from './protocol/events.js';
+import type { Dialect, Packet, Rumor, Status, StatusContent } from './protocol/packet.js';
+import type { Peer } from './protocol/peer.js';
+import { type RestoredState } from './rumors/log.js';
+import type { Origin } from './rumors/origin.js';
+import type { OriginPolicy } from './rumors/rumor-store.js';
+
+/** The rules of one mode at one node. The optional methods are notifications that a mode may not need. */
+export interface Mode extends OriginPolicy {
+  /** Name of the node's cluster, which only hosts need. Undefined outside a cluster. */
+  readonly cluster: string | undefined;
+  /** The origin of the rumors that this node publishes. */
+  readonly origin: string;
+
+  /** Called once the node has restored its state, before it sends anything. `isGossiping` is false in simple mode. */
+  start(restored: RestoredState | undefined, isGossiping: boolean): void;
+
+  // Publishing.
+
+  /** Whether the node may assign rumor IDs (I5 in docs/reference/protocol.md). */
+  readonly isSettled: boolean;
+  /** Whether no peer can still report that an earlier run of this node has used the next IDs. */
+  readonly areIdsFinal: boolean;
+  /** Throws INVALID_STATE if the other nodes cannot carry a content. */
+  checkContent?(content: Content): void;
+  /** Creates and accepts this node's next rumor, which is a route rumor if `content` is undefined. */
+  issue(content: Content | undefined, request: PublishedRequest | undefined): Rumor;
+
+  // Receiving.
+
+  /** Returns the reason to drop a well-formed packet that this mode does not allow. */
+  validate(packet: Packet): DropReason | undefined;
+  /** Takes over a rumor that must not be stored now, and returns whether it did. */
+  intercept(rumor: Rumor, from: Peer): boolean;
+  /** Called for a rumor that this node has accepted, or that collides with a stored rumor. */
+  onReceived(rumor: Rumor, from: Peer, isCollision: boolean): void;
+  /** Called for each packet that a course node would read as a Status. */
+  onStatus(packet: StatusContent, from: Peer): void;
+  endIteration?(): void;
+
+  // Gaps.
+
+  /** Whether origins expire, so that a node needs an origin's publication time before it skips any rumors. */
+  readonly needsPublicationTimes: boolean;
+  /** Whether peers can have rumors of this node's origin that this node is missing. */
+  readonly mayRecoverOwnRumors: boolean;
+  /** Returns whether the operator has admitted a peer, whose reports may therefore cause gaps once it is validated. */
+  isAuthorized(peer: Peer): boolean;
+  /** Called when the node starts to look for rumors that a peer has discarded. */
+  onHistoryMissing?(origin: string): void;
+  /** Called before the node skips rumors of an origin. */
+  onSkipping?(origin: Origin): void;
+
+  // Peers.
+
+  /** The `Capability` bits that every peer has without announcing them. */
+  readonly assumedCapabilities: number;
+  /** Whether anti-entropy should send a fingerprint even if the version vector is small. */
+  readonly prefersFingerprint: boolean;
+  /** Returns the dialect of the peer that sent a Status. */
+  dialectOf(status: Status): Dialect;
+  /** Returns the ID after the last rumor of an origin that a peer can accept. */
+  nextIdFor(peer: Peer, origin: Origin): number;
+  /** Returns the version vector as a peer counts IDs. See `LocalVersionVector.toSingleStatus`. */
+  statusFor(peer: Peer, first: readonly Origin[], bytes: number): Status;
+}
+
+/** Identifies a message within the client request that published it. */
+export interface PublishedRequest {
+  readonly requestId: string;
+  /** Index of the message in the request. */
+  readonly index: number;
+}

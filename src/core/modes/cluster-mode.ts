@@ -1,0 +1,198 @@
+// The mode of a node in a cluster (sections N and T of docs/reference/protocol.md). Each run of a node publishes under
+// a new epoch, so its IDs cannot be in use. This mode keeps a node's epochs in order (epoch-order.ts), finds its latest
+// epoch (epoch-index.ts), removes old epochs (origin-expiry.ts), and hides retried requests (retry-filter.ts).
+
+import type { NodeComponents } from '../delivery/components.js';
+import type { Mode, PublishedRequest } from '../mode.js';
+import type { Content } from '../protocol/content.js';
+import {
+  drawEpoch,
+  epochOf,
+  isClusterOrigin,
+  joinOrigin,
+  nodeNameOf,
+  validateClusterNodeName,
+} from '../protocol/epoch.js';
+import type { DropReason } from '../protocol/events.js';
+import {
+  type Dialect,
+  type MessageRumor,
+  type Packet,
+  type PreviousEpoch,
+  type Rumor,
+  STANDARD_CAPABILITIES,
+  type Status,
+  type StatusContent,
+} from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import { hasValidOrigins } from '../protocol/validation.js';
+import type { RestoredState } from '../rumors/log.js';
+import type { Origin } from '../rumors/origin.js';
+import { EpochIndex } from './epoch-index.js';
+import { EpochOrder, type EpochOrderHost } from './epoch-order.js';
+import { OriginExpiry } from './origin-expiry.js';
+import { RetryFilter } from './retry-filter.js';
+
+/** The rules of one run of a node in a cluster. */
+export class ClusterMode implements Mode {
+  readonly origin: string;
+  readonly isSettled = true;
+  readonly areIdsFinal = true;
+  readonly mayRecoverOwnRumors = false;
+  readonly needsPublicationTimes = true;
+  readonly assumedCapabilities = STANDARD_CAPABILITIES;
+  private readonly epochs: EpochIndex;
+  /** Undefined if the `originExpiry` setting is 0. */
+  private readonly expiry: OriginExpiry | undefined;
+  private order: EpochOrder | undefined;
+  private retries: RetryFilter | undefined;
+  /** The origin of the node's last message on disk. Undefined once the node has published a message in this run. */
+  private previousOrigin: string | undefined;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly host: EpochOrderHost,
+    readonly cluster: string,
+  ) {
+    const { context, settings } = parts;
+    validateClusterNodeName(context.name);
+    this.origin = joinOrigin(context.name, drawEpoch(context.secureRandom(`epoch at ${context.now}`)));
+    this.epochs = new EpochIndex(parts);
+    this.expiry = settings.originExpiry > 0 ? new OriginExpiry(parts) : undefined;
+  }
+
+  start(restored: RestoredState | undefined): void {
+    this.previousOrigin = restored?.lastOwnOrigin;
+    for (const origin of this.parts.rumors.origins) this.epochs.update(origin, this.lastPublicationOf(origin));
+  }
+
+  // Epochs and their order.
+
+  issue(content: Content | undefined, request: PublishedRequest | undefined): Rumor {
+    const { requestId = '', index: requestIndex = 0 } = request ?? {};
+    const previous = content && this.takePreviousEpoch();
+    return this.parts.rumors.issue(content, { publishedAt: this.parts.wallTime, requestId, requestIndex, previous });
+  }
+
+  /** Describes the epoch of the node's last message before the restart. Only the first call can return an epoch. */
+  private takePreviousEpoch(): PreviousEpoch | undefined {
+    const origin = this.previousOrigin === undefined ? undefined : this.parts.rumors.find(this.previousOrigin);
+    this.previousOrigin = undefined;
+    if (origin === undefined || origin.name === this.origin) return undefined;
+    const lastId = Math.max(origin.nextMessageId, origin.firstRecentId) - 1;
+    const publishedAt = this.lastPublicationOf(origin);
+    return lastId === 0 ? undefined : { epoch: epochOf(origin.name), lastId, publishedAt };
+  }
+
+  private lastPublicationOf(origin: Origin): number {
+    return this.publishedAtOf(origin) ?? origin.lastMessage?.cluster?.publishedAt ?? 0;
+  }
+
+  validate(packet: Packet): DropReason | undefined {
+    const isForged = packet.kind === 'rumor' && this.endsOwnEpoch(packet);
+    return isForged || !hasValidOrigins(packet, isClusterOrigin) ? 'bad-epoch' : undefined;
+  }
+
+  /**
+   * Returns whether a rumor claims that this node's current epoch has ended at an ID that the node has not used. If the
+   * node forwarded such a forgery, its peers would skip the messages that it publishes later.
+   */
+  private endsOwnEpoch({ origin, cluster }: Rumor): boolean {
+    if (cluster?.previous === undefined) return false;
+    const { epoch, lastId } = cluster.previous;
+    return joinOrigin(nodeNameOf(origin), epoch) === this.origin && lastId >= this.parts.rumors.nextIdOf(this.origin);
+  }
+
+  /** Holds the first message of an epoch while the previous epoch is incomplete. */
+  intercept(rumor: Rumor, from: Peer): boolean {
+    if (rumor.cluster?.previous === undefined) return false;
+    this.order ??= new EpochOrder(this.parts, this.host, this.expiry);
+    return this.order.hold(rumor, rumor.cluster.previous, from);
+  }
+
+  onStatus(packet: StatusContent, from: Peer): void {
+    if (packet.kind === 'pollReply') this.order?.onPollReply(packet.status.want, from);
+  }
+
+  endIteration(): void {
+    this.order?.release();
+  }
+
+  /** Reports a name conflict if another epoch of this node's name has published since this node started. */
+  onReceived(rumor: Rumor, from: Peer): void {
+    const { name, outbox } = this.parts.context;
+    if (nodeNameOf(rumor.origin) !== name) return;
+    const isConcurrent = rumor.origin === this.origin || (rumor.cluster?.publishedAt ?? 0) > this.parts.wallStartTime;
+    if (isConcurrent && outbox.wants('name-conflict')) outbox.emit({ kind: 'name-conflict', rumor, from });
+  }
+
+  isValidOrigin(name: string): boolean {
+    return isClusterOrigin(name);
+  }
+
+  findLatest(name: string): Origin | undefined {
+    return this.epochs.findLatest(name);
+  }
+
+  /** Each restart adds an entry to the version vector. A fingerprint keeps idle traffic constant. */
+  get prefersFingerprint(): boolean {
+    return this.parts.rumors.origins.length > this.epochs.nodeCount;
+  }
+
+  // Expiry and retries.
+
+  onOriginAdded(origin: Origin): void {
+    this.expiry?.onAdded(origin);
+    this.epochs.add(origin);
+  }
+
+  onOriginRemoved(origin: Origin): void {
+    this.expiry?.onRemoved(origin);
+    this.epochs.remove(origin);
+  }
+
+  onAccepted(origin: Origin, { cluster }: Rumor): void {
+    this.recordPublication(origin, cluster?.publishedAt);
+    this.epochs.update(origin, cluster?.publishedAt, cluster?.previous);
+  }
+
+  recordPublication(origin: Origin, publishedAt: number | undefined): void {
+    this.expiry?.record(origin, publishedAt);
+  }
+
+  publishedAtOf(origin: Origin): number | undefined {
+    return this.expiry?.publishedAt(origin);
+  }
+
+  refuses(name: string, nextId: number, publishedAt: number | undefined): boolean {
+    return this.expiry?.refuses(name, nextId, publishedAt) === true;
+  }
+
+  refusedEnd(name: string): number {
+    return this.expiry?.refusedEnd(name) ?? 0;
+  }
+
+  isRetry(message: MessageRumor): boolean {
+    if (!message.cluster?.requestId) return false;
+    this.retries ??= new RetryFilter(this.parts.rumors.log, this.parts.context.secureRandom('retries').next());
+    return this.retries.add(message);
+  }
+
+  // Every peer is a Peerster node of the same cluster.
+
+  isAuthorized(): boolean {
+    return true;
+  }
+
+  dialectOf(): Dialect {
+    return 'course';
+  }
+
+  nextIdFor(_peer: Peer, origin: Origin): number {
+    return origin.nextId;
+  }
+
+  statusFor(_peer: Peer, first: readonly Origin[], bytes: number): Status {
+    return this.parts.vector.toSingleStatus(first, bytes);
+  }
+}

@@ -1,0 +1,197 @@
+// The broadcast protocol of one node: it publishes rumors, dispatches rumors and Status packets to the components that
+// they concern, and keeps those components in step when a peer or an origin is removed.
+//
+// Most components are created on first use, because most nodes of a large emulated network are idle.
+
+import type { NodeComponents } from '../delivery/components.js';
+import type { Delivery } from '../delivery/delivery.js';
+import { ReplicaTracker } from '../delivery/replica-tracker.js';
+import { AntiEntropy } from '../dissemination/anti-entropy.js';
+import type { DisseminationFactory } from '../dissemination/built-in-strategies.js';
+import type { Dissemination } from '../dissemination/dissemination.js';
+import { Reconciliation } from '../dissemination/reconciliation.js';
+import type { PublishedRequest } from '../mode.js';
+import type { Neighbor } from '../peers/neighbor.js';
+import type { Content } from '../protocol/content.js';
+import type { GapReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
+import {
+  Capability,
+  type Rumor,
+  type StatusContent,
+  type StatusPacket,
+  statusOf,
+  vectorOf,
+  withoutIntroduction,
+} from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { Origin } from '../rumors/origin.js';
+import { type MemberGraph, RouteRumorTimer } from '../unicast/routing-table.js';
+import { History } from './history.js';
+import { Join } from './join.js';
+import { RumorReceiver } from './rumor-receiver.js';
+import { respondToStatus } from './status-responder.js';
+
+/** Rumors, acknowledgments and anti-entropy at one node. Only `Node` should call the methods that change state. */
+export class Broadcast {
+  /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
+  dissemination: Dissemination | undefined;
+  antiEntropy: AntiEntropy | undefined;
+  replicaTracker: ReplicaTracker | undefined;
+  routeRumors: RouteRumorTimer | undefined;
+  /** Exists only if the node started without rumors and does not want the full history. */
+  join: Join | undefined;
+  private historyTracker: History | undefined;
+  private rumorReceiver: RumorReceiver | undefined;
+  private vectorReconciliation: Reconciliation | undefined;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    readonly factory: DisseminationFactory,
+    private readonly node: { readonly membership: MemberGraph | undefined },
+  ) {}
+
+  /** Starts gossiping. The replies to the first Statuses show whether this node's name has been used before. */
+  start(): void {
+    const { context, settings, rumors, peers } = this.parts;
+    if (settings.joinHistory < LIMITS.maxRumorId && rumors.origins.length === 0)
+      this.join = new Join(this.parts, this.history);
+    this.antiEntropy = new AntiEntropy(this.parts, this);
+    for (let at = 0; at < Math.min(settings.startupStatusPeers, peers.count); at++)
+      this.antiEntropy.sendVector(peers.at(at));
+    if (this.factory.isEager) this.dissemination = this.factory.create(this.parts);
+    if (settings.routeRumorInterval > 0)
+      this.routeRumors = new RouteRumorTimer(context, settings.routeRumorInterval, this);
+    this.onSettled();
+  }
+
+  // Publishing.
+
+  /** Creates this node's next rumor and starts disseminating it. Without content, it is a route rumor. */
+  publish(content: Content | undefined, request?: PublishedRequest): void {
+    const { outbox } = this.parts.context;
+    if (content !== undefined && outbox.wants('client'))
+      outbox.emit({ kind: 'client', content, destination: undefined });
+    const rumor = this.parts.mode.issue(content, request);
+    this.delivery.onAccepted();
+    this.strategy.onPublished(rumor);
+  }
+
+  /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or has a full disk. */
+  issueRoute(): void {
+    const { mode, rumors } = this.parts;
+    if (mode.isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && rumors.log.durable?.full === undefined)
+      this.publish(undefined);
+  }
+
+  /** Publishes the first route rumor if route rumors are enabled. */
+  onSettled(): void {
+    if (this.routeRumors !== undefined) this.issueRoute();
+  }
+
+  // Receiving.
+
+  /** Returns whether a rumor must be ignored because this joining node has yet to decide which rumors it wants. */
+  isDeciding({ origin }: Rumor, from: Peer): boolean {
+    return this.join !== undefined && (this.join.holdsRumorsFrom(from) || this.history.isDeclining(origin));
+  }
+
+  receiveStatus(received: StatusPacket, from: Peer): void {
+    const { context, mode, peers, settings, stalls } = this.parts;
+    const packet = withoutIntroduction(received);
+    stalls?.onReport(packet, from);
+    // If the peer has just answered an address challenge, reply to its original Status before marking it as validated.
+    // The tree strategy would otherwise assume that recent rumors are already in transit to the peer.
+    const deferred = packet.kind === 'challengeResponse' && peers.releaseDeferredStatus(packet.response, from);
+    if (deferred) this.strategy.onStatus(deferred, from);
+    peers.updateFromStatus(received, from);
+    respondToStatus(this.parts, packet, from);
+    this.join?.onStatus(packet, from);
+    if (settings.extensions) {
+      if (packet.kind === 'history') return this.history.receive(packet.history, from);
+      if (packet.kind === 'receiptRequest') return this.replication.issuer.onRequest(packet.ranges, from);
+      if (packet.kind === 'receipt') return this.replicaTracker?.onReceipt(packet.ranges, packet.holder, from);
+    }
+    if (context.outbox.wants('status')) context.outbox.emit({ kind: 'status', status: statusOf(packet), from });
+    mode.onStatus(packet, from);
+    this.compare(packet, from);
+  }
+
+  /** Compares a peer's version vector with this node's. `Reconciliation` takes over if the fingerprints differ. */
+  private compare(packet: StatusContent, from: Peer): void {
+    const { context, peers, rumors } = this.parts;
+    const vector = vectorOf(packet);
+    if (vector === undefined) return;
+    this.replicaTracker?.onStatus(vector, from);
+    const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
+    if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
+    if (vector.want.length > 0 || rumors.version > 0) return this.strategy.onStatus(vector, from);
+    // Neither node has any rumors, so there is no need to create the strategy.
+    peers.markSynced(from);
+    if (context.outbox.wants('in-sync')) context.outbox.emit({ kind: 'in-sync', with: from });
+  }
+
+  /** Releases the rumors that were waiting, and sends the batched acknowledgments. */
+  endIteration(): void {
+    this.parts.mode.endIteration?.();
+    this.historyTracker?.release();
+    this.dissemination?.endIteration?.();
+    this.dissemination?.delivery.endIteration();
+  }
+
+  // Removing rumors, origins and peers.
+
+  /**
+   * Gives up on an origin's missing rumors below `nextId`, and records the gap in the log. The skipped rumors are never
+   * delivered, even if they arrive later. Does nothing if no such rumor is missing.
+   *
+   * @param from The peer whose packet led to the decision.
+   */
+  skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
+    if (nextId <= origin.nextId) return;
+    this.parts.mode.onSkipping?.(origin);
+    this.parts.rumors.skip(origin, nextId, reason, from);
+    this.receiver.releaseBuffered(origin.name);
+  }
+
+  onOriginRemoved(origin: Origin): void {
+    this.dissemination?.delivery.removeOrigin(origin);
+    this.dissemination?.onOriginRemoved?.(origin);
+  }
+
+  onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
+    if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
+    this.replicaTracker?.removePeer(peer);
+    this.dissemination?.onPeerRemoved?.(peer, neighbor);
+  }
+
+  // The components that are created on first use.
+
+  get strategy(): Dissemination {
+    return (this.dissemination ??= this.factory.create(this.parts));
+  }
+
+  get delivery(): Delivery {
+    return this.strategy.delivery;
+  }
+
+  get receiver(): RumorReceiver {
+    return (this.rumorReceiver ??= new RumorReceiver(this.parts, this));
+  }
+
+  get reconciliation(): Reconciliation {
+    return (this.vectorReconciliation ??= new Reconciliation(this.parts));
+  }
+
+  get replication(): ReplicaTracker {
+    return (this.replicaTracker ??= new ReplicaTracker(this.parts, this));
+  }
+
+  private get history(): History {
+    return (this.historyTracker ??= new History(this.parts, this));
+  }
+
+  get membership(): MemberGraph | undefined {
+    return this.node.membership;
+  }
+}

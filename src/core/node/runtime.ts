@@ -1,0 +1,199 @@
+// The state that all components of a node share, and the outbox through which they send.
+//
+// Invariant: every packet is sent through `NodeRuntime.send`, which enforces the amplification limit and delays packets
+// that depend on data that is not durable yet.
+
+import type { NodeComponents } from '../delivery/components.js';
+import { StallDetector } from '../delivery/stall-detector.js';
+import { type DisseminationFactory } from '../dissemination/built-in-strategies.js';
+import { type FileHost } from '../files/file-host.js';
+import { type MembershipOptions } from '../membership/membership.js';
+import type { Mode } from '../mode.js';
+import { Peers, type RemovalListener } from '../peers/peers.js';
+import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from '../protocol/context.js';
+import { type EventKind, type NodeEvent } from '../protocol/events.js';
+import { type LimitName } from '../protocol/limits.js';
+import { isLinkPacket } from '../protocol/link-packet.js';
+import { memoryLimits } from '../protocol/memory-limits.js';
+import { isRumor, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
+import { Random, type SecureRandom } from '../protocol/random.js';
+import { type Settings } from '../protocol/settings.js';
+import { Timers } from '../protocol/timers.js';
+import { VIRTUAL_EPOCH_MS } from '../protocol/virtual-epoch.js';
+import { type OpenedLog } from '../rumors/log.js';
+import { type OriginListener, RumorStore } from '../rumors/rumor-store.js';
+import { LocalVersionVector } from '../rumors/version-vector.js';
+import { DurabilityGate } from './durability-gate.js';
+
+/** The configuration of a `Node` and the services that its host provides. */
+export interface NodeOptions {
+  readonly name: string;
+  readonly settings: Settings;
+  readonly random: Random;
+  /**
+   * The source of values that must be unpredictable or unique across runs. A real host must pass a cryptographically
+   * secure source. A simulation passes `seeded` to derive the values from `random`, which must then differ between the
+   * runs of a node.
+   */
+  readonly secureRandom: SecureRandom | 'seeded';
+  readonly outbox: Outbox;
+  /** Whether the node runs in simple mode instead of gossiping. */
+  readonly simple: boolean;
+  /** This node's gossip address as `ip:port`, which is used as the relay address in simple mode. */
+  readonly address: string;
+  readonly peers: PeerList;
+  /** Name of the node's cluster. If unset, the node stays compatible with the EPFL course (CS-438). */
+  readonly cluster?: string | undefined;
+  /** Converts monotonic time to Unix time, in milliseconds. Used only in a cluster. Defaults to virtual time. */
+  readonly toWall?: ((at: number) => number) | undefined;
+  /** Whether the node tracks stalled replication for `listStalls`. Default: true. */
+  readonly detectsStalls?: boolean | undefined;
+  /** Returns whether a peer's address is this node's own address. */
+  readonly isSelf: (peer: Peer) => boolean;
+  /** Start time on the host's monotonic clock, in milliseconds. */
+  readonly now: number;
+  /** Opens the file storage for the named node. Called once, when the node first uses file sharing. */
+  readonly fileHost?: ((name: string) => FileHost) | undefined;
+  /** Memory budget of the node, in bytes. If unset, the default `LIMITS` apply. */
+  readonly memory?: number | undefined;
+  /** The dissemination strategy. Defaults to rumor mongering. */
+  readonly strategy?: DisseminationFactory | undefined;
+  /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
+  readonly capabilitiesOf?: NodeComponents['capabilitiesOf'];
+  readonly connections?: Connections | undefined;
+  /** Enables membership and failure detection. Requires `cluster` and `connections`. */
+  readonly membership?: MembershipOptions | undefined;
+  /** The persistent log and the state restored from it. If unset, the node stores its messages only in memory. */
+  readonly storage?: OpenedLog | undefined;
+}
+
+/** The context, outbox and shared state that all components of a node receive. */
+export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
+  readonly timers = new Timers();
+  readonly name: string;
+  now: number;
+  readonly random: Random;
+  /** The host's secure source. Emulated nodes do not have the field, which keeps large networks small. */
+  declare private readonly secureSource: SecureRandom | undefined;
+  readonly settings: Settings;
+  /** `open` sets this field and the next three. */
+  mode!: Mode;
+  peers!: Peers;
+  rumors!: RumorStore;
+  vector!: LocalVersionVector;
+  readonly stalls: StallDetector | undefined;
+  readonly capabilitiesOf: NodeComponents['capabilitiesOf'];
+  readonly connections: Connections | undefined;
+  private readonly host: Outbox;
+  private readonly toWall: (at: number) => number;
+  private readonly startedAt: number;
+  /** Delays outgoing packets until the data that they depend on is durable. Undefined if the log is not persistent. */
+  private gate: DurabilityGate | undefined;
+
+  constructor(options: NodeOptions) {
+    this.name = options.name;
+    this.now = this.startedAt = options.now;
+    this.toWall = options.toWall ?? toVirtualWall;
+    this.random = options.random;
+    if (options.secureRandom !== 'seeded') this.secureSource = options.secureRandom;
+    this.host = options.outbox;
+    this.settings = options.settings;
+    this.capabilitiesOf = options.capabilitiesOf;
+    this.connections = options.connections;
+    this.stalls = options.detectsStalls === false ? undefined : new StallDetector(this);
+  }
+
+  /** Creates the tables of peers and origins, which depend on the mode, and restores them from storage. */
+  open(
+    mode: Mode,
+    strategy: DisseminationFactory,
+    options: NodeOptions,
+    listener: RemovalListener & OriginListener,
+  ): void {
+    const { settings, storage } = options;
+    const { capabilities = 0, takesAnyOrder = false } = strategy;
+    this.mode = mode;
+    this.peers = new Peers(this, settings, options.isSelf, options.peers, listener, options.capabilitiesOf, mode);
+    this.rumors = new RumorStore(
+      this,
+      this.peers,
+      memoryLimits(options.memory, settings),
+      takesAnyOrder,
+      listener,
+      mode,
+    );
+    this.vector = new LocalVersionVector(this.rumors, settings.extensions ? STANDARD_CAPABILITIES | capabilities : 0);
+    if (storage === undefined) return;
+    this.gate = new DurabilityGate(mode.origin, options.outbox, storage.log);
+    this.peers.restore(storage.restored.peers);
+    this.rumors.restore(storage.restored, storage.log, this.gate);
+  }
+
+  get origin(): string {
+    return this.mode.origin;
+  }
+
+  get wallTime(): number {
+    return Math.floor(this.toWall(this.now));
+  }
+
+  get wallStartTime(): number {
+    return this.toWall(this.startedAt);
+  }
+
+  secureRandom(purpose: string): SecureRandom {
+    return this.secureSource ?? this.random.fork(purpose);
+  }
+
+  get context(): this {
+    return this;
+  }
+
+  get outbox(): this {
+    return this;
+  }
+
+  send(outgoing: Packet, to: Peer): boolean {
+    const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
+    const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
+    if (isAllowed) (this.gate ?? this.host).send(packet, to);
+    if (isAllowed && isRumor(packet)) this.peers.onRumorSent(to);
+    return isAllowed;
+  }
+
+  get overheadBytes(): number | undefined {
+    return this.host.overheadBytes;
+  }
+
+  sizeOf(packet: Packet): number {
+    return this.host.sizeOf(packet);
+  }
+
+  wants(kind: EventKind): boolean {
+    return this.host.wants(kind);
+  }
+
+  emit(event: NodeEvent): void {
+    this.host.emit(event);
+  }
+
+  onLimit(name: LimitName): void {
+    this.host.onLimit?.(name);
+  }
+}
+
+/**
+ * Returns whether a packet is a request that this node's user initiated. Such requests are exempt from the
+ * amplification limit. A packet that forges this node's name cannot exploit the exemption, because
+ * `RouteRepair.forward` does not send it to unvalidated peers.
+ */
+function isOwnRequest(name: string, packet: Packet): boolean {
+  return (
+    (packet.kind === 'private' || packet.kind === 'dataRequest' || packet.kind === 'searchRequest') &&
+    packet.origin === name
+  );
+}
+
+function toVirtualWall(at: number): number {
+  return VIRTUAL_EPOCH_MS + at;
+}
