@@ -250,8 +250,9 @@ describe('DurabilityGate', () => {
 
   test("DurabilityGate delays a packet until the log is synced only if the packet reveals the node's own rumor IDs or messages", () => {
     const log = new FakeDurableLog();
-    const { gate, sent, append } = openGate(log);
-    append(ENTRY);
+    const { gate, sent } = openGate(log);
+    log.append(ENTRY);
+    gate.onAppended(ENTRY);
     for (const packet of [...OWN, ...OTHERS]) gate.send(packet, peer(1));
     expect(sent).toEqual(OTHERS);
     log.sync();
@@ -260,8 +261,9 @@ describe('DurabilityGate', () => {
 
   test('while the disk is full, Status packets omit unsynced rumor IDs and other packets that would reveal them are dropped', () => {
     const log = new FakeDurableLog();
-    const { gate, sent, append } = openGate(log);
-    append(rumorEntry('Me', 4, 'x'));
+    const { gate, sent } = openGate(log);
+    log.append(rumorEntry('Me', 4, 'x'));
+    gate.onAppended(rumorEntry('Me', 4, 'x'));
     log.full = FULL;
     for (const packet of [...OWN, vector('Ann', 2, 'Me', 5)]) gate.send(packet, peer(1));
     expect(sent).toEqual([vector('Ann', 2, 'Me', 2), vector('Ann', 2, 'Me', 4)]);
@@ -277,10 +279,11 @@ describe('DurabilityGate', () => {
       whenPersisted: (act: () => void) => void saves.push(act),
       onConflict() {},
     };
-    const { gate, sent, append } = openGate(log);
+    const { gate, sent } = openGate(log);
     const [first, second, third] = [1, 2, 3].map((id) => rumor('Me', id, 'x')) as [Packet, Packet, Packet];
     for (const packet of [first, second]) {
-      append(ENTRY);
+      log.append(ENTRY);
+      gate.onAppended(ENTRY);
       gate.send(packet, peer(1));
     }
     saves[0]?.();
