@@ -174,3 +174,11 @@ test("a lost message that was recovered from a peer is not discarded when the or
   store(next);
   expect(origin.messagesFrom(1).map(textOf)).toEqual(['found', 'new']);
 });
+
+test('a node accepts a lost message that evicts the rest of the lost range from a full log', () => {
+  const storage = new FakeDurableLog({ entries: [rumorEntry('Bob', 3, 'three', bob)], losses: 'all' });
+  const node = new NodeHarness({ name: 'Ann', peers: [bob], settings: { maxLogEntries: 1 }, storage });
+  node.receive(bob, rumor('Bob', 1, 'one'));
+  expect(storage.lines).toEqual(['Bob 1 one']);
+  expect(node.node.log.oldest).toBe(1);
+});

@@ -163,7 +163,9 @@ export class Origin {
 
   /** Shrinks `lostRange` after a peer has sent a rumor for which `isLost` returned true. */
   onRecovered(found: Rumor): void {
-    const { from, to } = this.lostRange as IdRange;
+    // Appending the rumor to a full log may have evicted the whole range.
+    if (this.lostRange === undefined) return;
+    const { from, to } = this.lostRange;
     if (found.id === from) this.markLost(from + 1, to);
     // Keep treating these IDs as lost. This node sent empty rumors in place of its lost messages, and the peer may only
     // have returned those.
