@@ -300,3 +300,12 @@ describe('DurabilityGate', () => {
     return { gate: new DurabilityGate('Me', outbox, log), sent };
   }
 });
+
+test('a node persists the route to an origin once all messages of that origin have been evicted', () => {
+  const nextHop = peer(1);
+  const node = new NodeHarness({ peers: [nextHop], settings: { maxLogEntries: 1 }, storage: new FakeDurableLog() });
+  node.receive(nextHop, rumor('Quiet', 1, 'one'));
+  expect(node.node.rumors.listOriginsBeyondLog()).toEqual([]);
+  node.receive(nextHop, rumor('Busy', 1, 'two'));
+  expect(node.node.rumors.listOriginsBeyondLog()).toEqual([{ name: 'Quiet', nextId: 2, nextHop }]);
+});

@@ -312,7 +312,8 @@ export class RumorStore {
    */
   listOriginsBeyondLog(): readonly RestoredOrigin[] {
     return this.origins
-      .filter(({ name, nextId, nextMessageId }) => name !== this.context.origin && nextId > nextMessageId)
+      .filter(({ name, nextId }) => name !== this.context.origin && nextId > 1)
+      .filter(({ nextId, nextMessageId, firstRecentId }) => nextId > nextMessageId || nextId === firstRecentId)
       .map((origin) => this.describe(origin));
   }
 
