@@ -292,7 +292,7 @@ export class LogState {
     if (kind === RecordKind.message) {
       const { record } = this;
       record.open(body, this.setMetadata);
-      reader.onMessage(record, this.add(record));
+      if (!record.isUncounted) reader.onMessage(record, this.add(record));
     } else if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
   }

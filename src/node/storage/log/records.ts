@@ -102,10 +102,8 @@ function writeEntry(target: Uint8Array, entry: StoredEntry): number {
   if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
   const message = entry.kind === 'route' ? entry.rumor : entry.message;
   const { payload = '', attributes } = message.content ?? {};
-  end =
-    typeof payload === 'string'
-      ? writeTextField(target, end, TEXT, payload)
-      : writeBytesField(target, end, DATA, payload);
+  if (typeof payload !== 'string') end = writeBytesField(target, end, DATA, payload);
+  else if (payload !== '' || kind === 'route') end = writeTextField(target, end, TEXT, payload);
   if (message.kind !== 'rumor' && message.kind !== 'routeRumor')
     return message.destination === undefined ? end : writeTextField(target, end, DESTINATION, message.destination);
   if (message.raw !== undefined) end = writeBytesField(target, end, RAW, message.raw);
@@ -243,6 +241,14 @@ export class MessageRecord implements EntrySummary {
     reader.open(bytes, at, bodyEnd(bytes, at));
     this.open(reader, ignoreMetadata);
     return this;
+  }
+
+  /**
+   * Whether the record is a private or simple message whose text field is present but empty. Only earlier versions wrote
+   * such records. They did not count them in the positions of later segments, so a reader must skip them.
+   */
+  get isUncounted(): boolean {
+    return (this.kind === 'private' || this.kind === 'simple') && this.payload !== NO_PAYLOAD && this.size === 0;
   }
 
   get topic(): string {
