@@ -10,6 +10,7 @@ import { formatAddress } from '../core/protocol/address.js';
 import {
   ATTRIBUTE_NAMES,
   type AttributeName,
+  type AttributeSource,
   type ContentAttributes,
   createContent,
   pickAttributes,
@@ -73,7 +74,7 @@ export interface EmbeddedNodeOptions
 }
 
 /** Options for {@link EmbeddedNode.send}. */
-export interface EmbeddedSendOptions {
+export interface EmbeddedSendOptions extends AttributeSource {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly to?: string | undefined;
   /** Topic of the rumor: up to 255 ASCII letters, digits and `._-/:`. Requires a cluster. Default: no topic. */
@@ -107,7 +108,7 @@ export interface SearchOptions {
 }
 
 /** A message in the log of an embedded node. */
-export interface Message {
+export interface Message extends OptionalAttributes {
   /** Position in the log, starting at 1. */
   readonly offset: number;
   /** Whether the entry is a rumor, a simple message, a private message or a gap. */
@@ -554,7 +555,7 @@ function addressOf(peer: NodeOrAddress): string {
   return typeof peer === 'string' ? peer : peer.gossipAddress;
 }
 
-type OptionalAttributes = Record<AttributeName, string | undefined>;
+type OptionalAttributes = Readonly<Record<AttributeName, string | undefined>>;
 
 /** Replaces empty attributes with undefined. */
 function toOptionalAttributes(attributes: ContentAttributes): OptionalAttributes {

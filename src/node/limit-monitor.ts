@@ -20,7 +20,7 @@ export const LIMIT_EFFECTS: Readonly<Partial<Record<LimitName, string>>> = {
   handshakeBytes: 'dropped a packet because too much data is waiting for encryption handshakes',
   recentHandshakes: 'refused an encryption handshake because too many have been accepted recently',
   messageBytes: 'refused a message that is too long (TEXT_TOO_LONG)',
-  topicLength: 'refused a topic that is too long (INVALID_REQUEST)',
+  attributeLength: 'refused a topic or another attribute that is too long (INVALID_REQUEST)',
   origins: 'delaying new origins; if the table of origins is full, the peer that introduced the most loses some',
   discoveredPeerOrigins: 'delaying new origins from a discovered peer; if you trust the peer, add it with -peers',
   clockSkewMs: 'received a message that was published in the future; synchronize the clocks of the cluster',

@@ -142,7 +142,7 @@ function dispositionOf(
 }
 
 const VALIDATION_MESSAGES: Partial<Record<DropReason, string>> = {
-  malformed: `a topic requires a payload and must consist of at most ${LIMITS.topicLength} ASCII letters, digits and "._-/:"`,
+  malformed: `a topic requires a payload and must consist of at most ${LIMITS.attributeLength} ASCII letters, digits and "._-/:"`,
   'bad-id': `rumor IDs must be between 1 and ${LIMITS.maxRumorId}`,
   oversize: `a strategy message must be at most ${LIMITS.strategyMessageBytes} bytes long`,
   'bad-name': `a name must be 1 to ${LIMITS.nameBytes} bytes long`,

@@ -10,7 +10,7 @@ const PUBLICATION_FIELDS = ['publishedAt', 'requestId', 'requestIndex', 'previou
 
 /** Returns the field numbers of a message by the fields' names in TypeScript. */
 function fieldsOf(file: string, message: string): Map<string, number> {
-  const source = readFileSync(new URL(`../../proto/peerster/v1/${file}`, import.meta.url), 'utf8');
+  const source = readFileSync(new URL(`../../proto/peerster/${file}`, import.meta.url), 'utf8');
   const body = new RegExp(`^message ${message} \\{$(.*?)^\\}`, 'ms').exec(source)?.[1];
   if (body === undefined) throw new Error(`${file} has no message ${message}`);
   return new Map(
@@ -23,17 +23,23 @@ function fieldsOf(file: string, message: string): Map<string, number> {
 
 describe.each(ATTRIBUTE_NAMES)('the attribute %s', (name) => {
   test('has a field with its number in ClusterFields', () => {
-    expect(fieldsOf('gossip.proto', 'ClusterFields').get(name)).toBe(CONTENT_ATTRIBUTES[name].field);
+    expect(fieldsOf('v1/gossip.proto', 'ClusterFields').get(name)).toBe(CONTENT_ATTRIBUTES[name].field);
   });
 
-  test.each(['SendMessageRequest', 'BatchSendMessagesRequest', 'NodeMessage'])('has a field in %s', (message) => {
-    expect([...fieldsOf('node.proto', message).keys()]).toContain(name);
+  test.each([
+    ['SendMessageRequest', 'v1/node.proto'],
+    ['BatchSendMessagesRequest', 'v1/node.proto'],
+    ['NodeMessage', 'v1/node.proto'],
+    ['TraceEvent', 'v1/node.proto'],
+    ['NetworkRumor', 'v1alpha/network.proto'],
+  ])('has a field in %s of %s', (message, file) => {
+    expect([...fieldsOf(file, message).keys()]).toContain(name);
   });
 });
 
 describe('ClusterFields', () => {
   test('has no attribute that is missing from CONTENT_ATTRIBUTES', () => {
     const known = new Set([...PUBLICATION_FIELDS, ...ATTRIBUTE_NAMES]);
-    expect([...fieldsOf('gossip.proto', 'ClusterFields').keys()].filter((name) => !known.has(name))).toEqual([]);
+    expect([...fieldsOf('v1/gossip.proto', 'ClusterFields').keys()].filter((name) => !known.has(name))).toEqual([]);
   });
 });

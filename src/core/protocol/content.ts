@@ -4,27 +4,24 @@
 // `CONTENT_ATTRIBUTES` defines every attribute once. The size, equality, key, validation and encoding of a content are
 // derived from that table, and so is the conversion from and to the API.
 
-import { LIMITS, type LimitName } from './limits.js';
+import { LIMITS } from './limits.js';
 import { utf8Length } from './utf8.js';
 
 /** An optional string that accompanies a payload. */
 interface AttributeDefinition {
   /** Number of the attribute's field in the ClusterFields message of gossip.proto. Must be below 16. */
   readonly field: number;
-  /** The limit on the attribute's length, in characters. */
-  readonly limit: LimitName;
   /** Matches the valid values, which must be ASCII. */
   readonly pattern: RegExp;
   /** The characters that `pattern` allows, for error messages. */
   readonly characters: string;
 }
 
-/** The attributes of a message, by their names in the API. */
+/** The attributes of a message, by their names in the API. CONTRIBUTING.md explains how to add one. */
 export const CONTENT_ATTRIBUTES = {
   // Characters such as `*`, `>` and `,` are reserved for patterns and lists.
   topic: {
     field: 5,
-    limit: 'topicLength',
     pattern: /^[\w./:-]+$/,
     characters: 'ASCII letters, digits, ".", "_", "-", "/" and ":"',
   },
@@ -37,7 +34,7 @@ export const ATTRIBUTE_NAMES = Object.keys(CONTENT_ATTRIBUTES) as readonly Attri
 export type ContentAttributes = Readonly<Record<AttributeName, string>>;
 
 /** An object that may have attributes among its properties, such as an API request. */
-type AttributeSource = { readonly [Name in AttributeName]?: string | undefined };
+export type AttributeSource = { readonly [Name in AttributeName]?: string | undefined };
 
 /** Shared by all messages without attributes. */
 export const NO_ATTRIBUTES = copyAttributes({});
@@ -53,8 +50,7 @@ function copyAttributes(source: AttributeSource): ContentAttributes {
 
 /** Returns whether a value is valid for an attribute. An empty string is valid. */
 export function isValidAttribute(name: AttributeName, value: string): boolean {
-  const { limit, pattern } = CONTENT_ATTRIBUTES[name];
-  return value === '' || (value.length <= LIMITS[limit] && pattern.test(value));
+  return value === '' || (value.length <= LIMITS.attributeLength && CONTENT_ATTRIBUTES[name].pattern.test(value));
 }
 
 /** What a message says, as opposed to who published it and when. Create instances with `createContent`. */

@@ -38,8 +38,8 @@ export const LIMITS = {
    * their receive buffers for an 8 KiB chunk.
    */
   messageBytes: 8_192,
-  /** Maximum length of a topic, in ASCII characters. The topic does not count toward `messageBytes`. */
-  topicLength: 255,
+  /** Maximum length of an attribute such as the topic, in ASCII characters. It does not count toward `messageBytes`. */
+  attributeLength: 255,
   /** Maximum number of origins that a node tracks. The limit is lower if the process has little memory. */
   origins: 131_072,
   /**

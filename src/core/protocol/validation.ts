@@ -148,9 +148,14 @@ function hasValidAttributes({ attributes }: Content): boolean {
 /** Throws INVALID_REQUEST if an attribute, such as the topic, is too long or contains an invalid character. */
 export function validateAttribute(name: AttributeName, value: string): void {
   if (isValidAttribute(name, value)) return;
-  const { limit, characters } = CONTENT_ATTRIBUTES[name];
-  throw value.length > LIMITS[limit]
-    ? limitError('INVALID_REQUEST', limit, `${name} is too long: ${value.length} characters (limit: ${LIMITS[limit]})`)
+  const { characters } = CONTENT_ATTRIBUTES[name];
+  const max = LIMITS.attributeLength;
+  throw value.length > max
+    ? limitError(
+        'INVALID_REQUEST',
+        'attributeLength',
+        `${name} is too long: ${value.length} characters (limit: ${max})`,
+      )
     : invalidRequest(`invalid ${name} "${escapeInvisibleCharacters(value)}": must consist of ${characters}`);
 }
 

@@ -56,7 +56,14 @@ const IMPERSONATED_IDS = BOUNDARY_VALUES.filter((id) => id <= 1 || id > 1_000);
 const EPOCHS = ['0'.repeat(16), 'a'.repeat(16), 'f'.repeat(16), 'F'.repeat(16), 'abc', '0'.repeat(17)];
 
 /** Valid topics, followed by malformed topics. */
-const TOPICS = ['', 'a', 'b/c', 'x'.repeat(LIMITS.topicLength), 'x'.repeat(LIMITS.topicLength + 1), '\u001b[2J'];
+const TOPICS = [
+  '',
+  'a',
+  'b/c',
+  'x'.repeat(LIMITS.attributeLength),
+  'x'.repeat(LIMITS.attributeLength + 1),
+  '\u001b[2J',
+];
 
 const TEXT_FIELDS = new Set(['text', 'contents', 'keywords']);
 const REPEATED_FIELDS = new Set([
