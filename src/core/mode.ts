@@ -5,7 +5,7 @@ import type { Content } from './protocol/content.js';
 import type { DropReason } from './protocol/events.js';
 import type { Dialect, Packet, Rumor, Status, StatusContent } from './protocol/packet.js';
 import type { Peer } from './protocol/peer.js';
-import { type RestoredState } from './rumors/log.js';
+import type { RestoredState } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
 import type { OriginPolicy } from './rumors/rumor-store.js';
 

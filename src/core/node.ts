@@ -10,68 +10,41 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 
-import type { NodeComponents } from './delivery/components.js';
-import type { Delivery } from './delivery/delivery.js';
 import { ReplicaTracker } from './delivery/replica-tracker.js';
-import { type Stall, StallDetector } from './delivery/stall-detector.js';
-import { AntiEntropy } from './dissemination/anti-entropy.js';
-import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
-import type { Dissemination } from './dissemination/dissemination.js';
-import { Reconciliation } from './dissemination/reconciliation.js';
+import type { Stall } from './delivery/stall-detector.js';
+import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
-import type { FileHost } from './files/file-host.js';
 import type { FileSharing } from './files/files.js';
 import { Membership, type MembershipOptions } from './membership/membership.js';
 import type { PublishedRequest } from './mode.js';
 import { ClusterMode } from './modes/cluster-mode.js';
 import { CourseMode } from './modes/course-mode.js';
 import { Broadcast } from './node/broadcast.js';
-import { DurabilityGate } from './node/durability-gate.js';
-import { History } from './node/history.js';
-import { Join } from './node/join.js';
-import { RumorReceiver } from './node/rumor-receiver.js';
 import { type NodeOptions, NodeRuntime } from './node/runtime.js';
-import { challengeIfUnvalidated, respondToStatus } from './node/status-responder.js';
+import { challengeIfUnvalidated } from './node/status-responder.js';
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
-import { type PeerInfo, Peers, type RemovalListener } from './peers/peers.js';
+import { type PeerInfo, Peers } from './peers/peers.js';
 import { type Content, createContent } from './protocol/content.js';
-import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
-import { drawEpoch, epochOf, joinOrigin, validateClusterNodeName } from './protocol/epoch.js';
+import type { Context, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
-import type { DropReason, EventKind, GapReason, NodeEvent } from './protocol/events.js';
-import { LIMITS, type LimitName } from './protocol/limits.js';
+import type { DropReason } from './protocol/events.js';
 import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
-import { memoryLimits } from './protocol/memory-limits.js';
 import {
   Capability,
-  type ClusterFields,
-  type Dialect,
-  type Fingerprints,
   isRumor,
   isStatusPacket,
   type Packet,
-  type PreviousEpoch,
   type RouteControlPacket,
-  type Rumor,
-  STANDARD_CAPABILITIES,
-  type Status,
-  type StatusPacket,
-  statusOf,
   type Want,
-  withoutIntroduction,
 } from './protocol/packet.js';
-import type { Random, SecureRandom } from './protocol/random.js';
 import type { Settings } from './protocol/settings.js';
-import { Timers } from './protocol/timers.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
-import { VIRTUAL_EPOCH_MS } from './protocol/virtual-epoch.js';
-import type { DataLossScope, DurableLog, MessageLog, OpenedLog, RestoredOrigin, RestoredState } from './rumors/log.js';
+import type { MessageLog } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
-import { type OriginListener, RumorStore } from './rumors/rumor-store.js';
-import { LocalVersionVector } from './rumors/version-vector.js';
+import { RumorStore } from './rumors/rumor-store.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
-import { RouteRumorTimer, type RoutingTable } from './unicast/routing-table.js';
+import type { RoutingTable } from './unicast/routing-table.js';
 
 export type { NodeOptions } from './node/runtime.js';
 export type { PeerInfo } from './peers/peers.js';

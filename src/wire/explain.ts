@@ -2,7 +2,7 @@
 // this file records byte offsets and reports where and why a datagram is malformed.
 
 import { bytesEqual, toHex } from '../core/hashing/hash.js';
-import { type ClusterHeader } from '../core/protocol/cluster.js';
+import type { ClusterHeader } from '../core/protocol/cluster.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { FRAGMENT_DATA_BYTES, LIMITS } from '../core/protocol/limits.js';
 import { type Dialect, isStatusPacket, statusOf } from '../core/protocol/packet.js';

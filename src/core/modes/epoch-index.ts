@@ -3,7 +3,7 @@
 // Epochs are random and therefore have no order. A node's latest epoch is the one that published most recently. If the
 // node's clock was set back, an epoch still replaces the epoch that its first message names as the previous one.
 
-import { type NodeComponents } from '../delivery/components.js';
+import type { NodeComponents } from '../delivery/components.js';
 import { epochOf, nodeNameOf } from '../protocol/epoch.js';
 import type { PreviousEpoch } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';

@@ -11,7 +11,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { Peer } from '../protocol/context.js';
 import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
-import { type GapReason } from '../protocol/events.js';
+import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';

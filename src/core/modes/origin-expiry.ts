@@ -8,8 +8,7 @@
 // newest rumor (see `Delivery.onDeclined`). If that rumor is recent, the old rumors are accepted after all.
 
 import { setBounded } from '../collections.js';
-import { type NodeComponents } from '../delivery/components.js';
-import type { Context } from '../protocol/context.js';
+import type { NodeComponents } from '../delivery/components.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';

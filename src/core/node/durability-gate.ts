@@ -8,10 +8,8 @@
 
 import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
-import type { PeersterError } from '../protocol/errors.js';
 import { isStatusPacket, type Packet, type Status, statusOf, withoutIntroduction } from '../protocol/packet.js';
-import type { DurableLog, RestoredOrigin } from '../rumors/log.js';
-import { type AppendListener } from '../rumors/log.js';
+import type { AppendListener, DurableLog } from '../rumors/log.js';
 import { type DurableEntry, summarize } from '../rumors/log-entry.js';
 
 interface DelayedPacket {

@@ -4,13 +4,9 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
-import type { Context, Peer } from '../protocol/context.js';
-import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
-import type { GapReason } from '../protocol/events.js';
-import { type DropReason } from '../protocol/events.js';
-import type { PreviousEpoch, Rumor } from '../protocol/packet.js';
-import type { Origin } from '../rumors/origin.js';
-import type { ReceiveResult } from '../rumors/rumor-store.js';
+import type { Peer } from '../protocol/context.js';
+import type { DropReason } from '../protocol/events.js';
+import type { Rumor } from '../protocol/packet.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */

@@ -1,7 +1,7 @@
 // The events that a node emits. Hosts print, count and stream these events. Run digests hash the JSON form of each
 // event, so renaming an event or a field changes the digests.
 
-import { type ClusterHeader } from './cluster.js';
+import type { ClusterHeader } from './cluster.js';
 import type { Content } from './content.js';
 import type { JoinRefusalReason, Member, MemberChangeReason } from './member.js';
 import type { PrivateMessage, Rumor, SimpleMessage, Status } from './packet.js';

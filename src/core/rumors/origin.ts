@@ -14,15 +14,7 @@
 
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import {
-  type Dialect,
-  type MessageRumor,
-  type RouteRumor,
-  type Rumor,
-  routeRumor,
-  type Want,
-  want,
-} from '../protocol/packet.js';
+import { type MessageRumor, type RouteRumor, type Rumor, routeRumor, type Want, want } from '../protocol/packet.js';
 import type { IdRange, MessageLog, RumorArchive } from './log.js';
 import { MessageIndex } from './message-index.js';
 
