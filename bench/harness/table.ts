@@ -1,6 +1,6 @@
 // Formats benchmark results for the terminal and for docs/studies/benchmarks.md.
 
-import { formatNumber } from '../../src/core/format.js';
+import { formatNumber } from '../../src/text/format.js';
 import type { RowResult } from './results.js';
 
 /**

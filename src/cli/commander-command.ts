@@ -8,13 +8,13 @@ import { CommanderError, InvalidArgumentError, Option, type Command as Parser } 
 import type { Credentials } from '../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
-import { DURATION_UNITS, parseQuantity } from '../core/units.js';
 import { escapeUnprintable } from '../node/logging/line-formatter.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import type { DelayRange } from '../testbed/scenario/faults/fault.js';
 import type { ProgramInterface } from '../testbed/scenario/programs/external-program.js';
 import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
 import { duration, fraction, linkDelayRange } from '../testbed/scenario/yaml/shape/units.js';
+import { DURATION_UNITS, parseQuantity } from '../text/units.js';
 import { parseBoolean, readEnvVar, toEnvVarName } from './go-flags.js';
 import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from './io.js';
 

@@ -6,7 +6,6 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import { formatCount } from '../core/format.js';
 import { selectRequirements } from '../coursework/conformance/checks/all.js';
 import {
   type CourseProfile,
@@ -42,6 +41,7 @@ import {
 } from '../testbed/scenario/programs/external-program.js';
 import { roundToMilliseconds } from '../testbed/scenario/yaml/shape/units.js';
 import { splitFailureMessage } from '../testbed/supervisor/process-handle.js';
+import { formatCount } from '../text/format.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
   applyAndPrintRecipes,

@@ -5,9 +5,9 @@
 
 import { readFile } from 'node:fs/promises';
 import { Option, Command as Parser } from 'commander';
-import { formatCount } from '../core/format.js';
 import type { Dialect } from '../core/protocol/packet.js';
 import { detectEncoding } from '../testbed/scenario/decode-text.js';
+import { formatCount } from '../text/format.js';
 import { type Explanation, explain } from '../wire/explain.js';
 import { formatExplanation } from '../wire/explain-text.js';
 import { commanderCommand, integerParser } from './commander-command.js';

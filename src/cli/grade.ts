@@ -10,7 +10,6 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { Option, Command as Parser } from 'commander';
-import { formatCount } from '../core/format.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import {
   type ClassSubmissions,
@@ -54,6 +53,7 @@ import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
 import { sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
 import { SupervisorClient } from '../testbed/supervisor/process-handle.js';
+import { formatCount } from '../text/format.js';
 import { collectValues, commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import { type Command, ExitError, type Io, UsageError } from './io.js';
 import { programFromFlags } from './network/options.js';

@@ -16,7 +16,7 @@ const LAYERS: Layers = [
   // The field table is plain data, unlike the rest of src/gen, which needs the protobuf libraries.
   ['src/version.ts', 'src/gen/gossip-schema.ts'],
   ['src/core/'],
-  ['src/wire/'],
+  ['src/wire/', 'src/text/'],
   ['src/node/'],
   ['src/gen/'],
   ['clients/typescript/'],
@@ -38,8 +38,8 @@ const TESTBED_LAYERS: Layers = [
 ];
 
 const CORE_LAYERS: Layers = [
-  ['collections.ts', 'units.ts'],
-  ['format.ts', 'protocol/'],
+  ['collections.ts'],
+  ['protocol/'],
   ['hashing/'],
   ['rumors/'],
   ['peers/', 'mode.ts'],
@@ -227,8 +227,8 @@ describe('import cycles', () => {
 });
 
 describe('package imports', () => {
-  test('the core and the codec import no Node.js module and only pure packages', () => {
-    const found = packageImports.filter(({ from }) => /^src\/(core|wire)\//.test(from));
+  test('the core, the codec and the text utilities import no Node.js module and only pure packages', () => {
+    const found = packageImports.filter(({ from }) => /^src\/(core|wire|text)\//.test(from));
     expect(found.filter(({ to }) => !PURE_PACKAGES.some((name) => to.startsWith(name))).map(format)).toEqual([]);
   });
 

@@ -11,6 +11,7 @@ import { ROOT, sourcesIn } from './sources.js';
 const PURE = [
   'src/core',
   'src/wire',
+  'src/text',
   'src/testbed/scenario/churn',
   'src/testbed/scenario/faults',
   'src/testbed/scenario/links',

@@ -1,9 +1,10 @@
 // Tests the safe display of untrusted names and the matching of names across Unicode normalization forms.
 
 import { describe, expect, test } from 'vitest';
-import { escapeInvisibleCharacters, escapeName, findEquivalentName } from '../../src/core/protocol/names.js';
+import { escapeInvisibleCharacters, findEquivalentName } from '../../src/core/protocol/names.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { matchesKeywords } from '../../src/core/search/search-requests.js';
+import { escapeName } from '../../src/text/escape-name.js';
 import { entryAt } from '../support/messages.js';
 import { NodeHarness, peer } from './node-harness.js';
 

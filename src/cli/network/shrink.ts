@@ -3,7 +3,6 @@
 
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { formatCount } from '../../core/format.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type Counterexample, renderCounterexample } from '../../testbed/runner/shrink/counterexample.js';
@@ -14,6 +13,7 @@ import type { Task } from '../../testbed/runner/workers/worker-process.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../testbed/scenario/yaml/write/network-file.js';
+import { formatCount } from '../../text/format.js';
 import { parseDurationMs } from '../commander-command.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ErrorWithHint, type Io, UsageError, writeOutput } from '../io.js';

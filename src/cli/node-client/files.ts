@@ -5,9 +5,8 @@ import { basename } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
-import { formatBytes } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { escapeName, findEquivalentName } from '../../core/protocol/names.js';
+import { findEquivalentName } from '../../core/protocol/names.js';
 import {
   type DownloadProgress,
   NodeFile,
@@ -15,6 +14,8 @@ import {
   SearchEndReason,
   SearchMatch,
 } from '../../gen/peerster/v1/node.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatBytes } from '../../text/format.js';
 import { commanderCommand } from '../commander-command.js';
 import { parseInteger } from '../go-flags.js';
 import { type Io, openStandardInput, UsageError } from '../io.js';

@@ -4,9 +4,7 @@ import { Argument, Option } from 'commander';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { toMemberPredicate } from '../../api/messages/member-messages.js';
-import { formatCount } from '../../core/format.js';
 import { MEMBER_STATES } from '../../core/protocol/member.js';
-import { escapeName } from '../../core/protocol/names.js';
 import {
   JoinResponse,
   Member,
@@ -15,6 +13,8 @@ import {
   type MemberFilter,
   MemberState,
 } from '../../gen/peerster/v1/node.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatCount } from '../../text/format.js';
 import { collectValues, commanderCommand, parseTimeLimit } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { formatAge, formatJsonMessage, formatTags, formatTimeOfDay, printList } from '../output/format-values.js';

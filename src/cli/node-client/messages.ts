@@ -6,9 +6,7 @@ import { Argument, type Command, Option } from 'commander';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString, stringToEnum } from '../../api/messages/enums.js';
-import { formatPayload } from '../../core/protocol/content.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { escapeName } from '../../core/protocol/names.js';
 import {
   GapReason,
   type MessageFilter,
@@ -21,6 +19,8 @@ import {
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatPayload } from '../../text/payload.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import {
   checkNotEmpty,

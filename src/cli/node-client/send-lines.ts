@@ -5,11 +5,11 @@
 // input.
 
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
-import { formatCount } from '../../core/format.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { escapeName } from '../../core/protocol/names.js';
 import { BatchSendMessagesResponse } from '../../gen/peerster/v1/node.js';
 import { detectEncoding } from '../../testbed/scenario/decode-text.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatCount } from '../../text/format.js';
 import { ErrorWithHint, type Io, openStandardInput } from '../io.js';
 import { formatJsonMessage, formatPublisher } from '../output/format-values.js';
 import { type NodeClientFlags, withNodeConnection } from './node-client-parser.js';

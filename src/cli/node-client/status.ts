@@ -4,10 +4,8 @@ import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString } from '../../api/messages/enums.js';
 import { decodePosition } from '../../api/messages/resume-token.js';
-import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { REACHABILITIES, type Reachability } from '../../core/peers/reachability.js';
 import { formatOrigin, joinOrigin } from '../../core/protocol/epoch.js';
-import { escapeName } from '../../core/protocol/names.js';
 import {
   GetVersionVectorResponse,
   Node as NodeInfo,
@@ -15,6 +13,8 @@ import {
   SyncMode,
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { commanderCommand } from '../commander-command.js';
 import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';

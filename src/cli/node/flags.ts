@@ -16,7 +16,6 @@ import {
   type SettingValue,
   validateStrategySettings,
 } from '../../core/protocol/settings.js';
-import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
@@ -26,6 +25,7 @@ import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { roundToMilliseconds } from '../../testbed/scenario/yaml/shape/units.js';
+import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../text/units.js';
 import { type Flag, type FlagGroups, type FlagValues, parseInteger, type RemovedFlags } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 

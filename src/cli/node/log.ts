@@ -7,7 +7,6 @@ import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
-import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { toVisible } from '../../node/log-reader.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
@@ -25,6 +24,7 @@ import {
 import type { StoredEntry } from '../../node/storage/log/records.js';
 import { listSegments, segmentName } from '../../node/storage/log/segment.js';
 import { openAndLockFile } from '../../node/storage/open-locked.js';
+import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
 import { commanderCommand } from '../commander-command.js';
 import type { Io } from '../io.js';
 import { formatMessageJson } from '../node-client/messages.js';

@@ -1,9 +1,9 @@
 // Text tables for the terminal. This code depends on string-width, which is slow to load. It is kept out of
 // format-values.ts so that `peerster node` starts quickly.
 
-import { escapeName } from '../../core/protocol/names.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { alignLeft, alignRight, displayWidth } from '../../testbed/report/terminal/width.js';
+import { escapeName } from '../../text/escape-name.js';
 
 /**
  * Formats a table with left-aligned columns. Invisible and look-alike characters are escaped because names come from

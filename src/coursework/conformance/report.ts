@@ -1,12 +1,12 @@
 // Formats the results of `peerster conform` as terminal output, JSON and JUnit XML. The terminal report shows the
 // failures with their evidence first, then a summary table, and finally a suggested next step.
 
-import { formatCount } from '../../core/format.js';
 import { escapeInvisible, escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
 import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
 import { type Line, type Style, span } from '../../testbed/report/terminal/board.js';
 import { COURSE_2018 } from '../../testbed/scenario/courses/peerster.js';
+import { formatCount } from '../../text/format.js';
 import { VERSION } from '../../version.js';
 import { REQUIREMENTS } from './checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement, sectionLink } from './requirement.js';

@@ -4,7 +4,6 @@
 // grading file assigns points. All other requirements are feedback. A grade depends only on the submission's own
 // results. Anything that was not observed costs nothing, unless the node's own crash or silence prevented the check.
 import { dirname } from 'node:path';
-import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../testbed/checker/result.js';
 import { findFailedAssertions, type ScenarioRun } from '../../testbed/report/results.js';
@@ -14,6 +13,7 @@ import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { getFailureKey, splitFailureMessage, summarizeFailure } from '../../testbed/supervisor/process-handle.js';
+import { formatPercent } from '../../text/format.js';
 import { REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
 import {
   type ConformanceReport,

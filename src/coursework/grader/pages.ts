@@ -1,7 +1,6 @@
 // Renders the HTML reports for a graded class: an overview for the instructor, and a page for each student that lists
 // the problems to fix. Each page is a self-contained file.
 
-import { formatCount } from '../../core/format.js';
 import { joinPath } from '../../testbed/external/build/recipes/source-tree.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/bars.js';
@@ -18,6 +17,7 @@ import {
 } from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';
 import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
+import { formatCount } from '../../text/format.js';
 import {
   type ClassGrades,
   formatCost,

@@ -6,8 +6,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { DURATION_UNITS } from '../../core/units.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
+import { DURATION_UNITS } from '../../text/units.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
 import type { Course2021Node } from './course-2021-node.js';
 import { BoundedList, formatJson, parseJson } from './json-socket.js';

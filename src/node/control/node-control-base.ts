@@ -4,7 +4,7 @@ import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { escapeName } from '../../core/protocol/names.js';
+import { escapeName } from '../../text/escape-name.js';
 import { requireMembership } from './membership.js';
 import type { JoinOptions, NodeClock } from './node-control.js';
 

@@ -3,12 +3,14 @@
 // line-reader.ts parses them.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { formatPayload, textOf } from '../../core/protocol/content.js';
+import { textOf } from '../../core/protocol/content.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import { nodeNameOf } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
+import { escapeCharacter } from '../../core/protocol/names.js';
 import type { Status } from '../../core/protocol/packet.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatPayload } from '../../text/payload.js';
 
 /**
  * Converts a node's events to output lines. The formatter performs no I/O, so the same events produce the same text on

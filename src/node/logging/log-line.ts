@@ -1,4 +1,4 @@
-import { escapeName } from '../../core/protocol/names.js';
+import { escapeName } from '../../text/escape-name.js';
 import { formatJsonLine } from './json-line.js';
 import type { LogFields, LoggerOptions, LogLevel } from './log-options.js';
 

@@ -3,7 +3,7 @@
 
 import type { Node } from '../../core/node.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
-import { escapeName } from '../../core/protocol/names.js';
+import { escapeName } from '../../text/escape-name.js';
 import type { NodeControl } from '../control/node-control.js';
 import { joinRefusedError } from '../control/node-control-base.js';
 import { LogThrottle } from '../logging/log-throttle.js';

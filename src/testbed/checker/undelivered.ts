@@ -3,7 +3,7 @@
 // A packet can take several paths, because nodes may retransmit it and repair routes. The explanation follows the copy
 // that reached the destination or, if there is none, the latest transmission whose outcome is known.
 
-import { formatPercent } from '../../core/format.js';
+import { formatPercent } from '../../text/format.js';
 import type { Engine } from '../engines/engine.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { type DeliveryObstacleFinder, formatFaults, formatObstacle, linkLoss } from './missing-rumors.js';

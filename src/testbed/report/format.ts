@@ -1,4 +1,4 @@
-import { formatNumber, formatPercent } from '../../core/format.js';
+import { formatNumber, formatPercent } from '../../text/format.js';
 
 /**
  * Formats a measured value. Infinity becomes "never", and NaN becomes "unknown".

@@ -6,7 +6,7 @@
 //
 // The overall outcome is FAIL if any run failed, otherwise INVALID if any run was invalid, and otherwise PASS.
 
-import { formatCount, formatNumber } from '../../core/format.js';
+import { formatCount, formatNumber } from '../../text/format.js';
 import type { MachineReport } from '../checker/machine/machine-monitor.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';

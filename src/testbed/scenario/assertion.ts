@@ -4,7 +4,7 @@
 // generated reference and the shrinker all read it. Except for `inOrder`, `conforms` and `detected`, an assertion specifies a
 // delivery deadline, bounds on a metric, or both.
 
-import { formatPercent } from '../../core/format.js';
+import { formatPercent } from '../../text/format.js';
 import type { DefinedFieldValues, FieldDefinitions, KindDefinition } from './kinds.js';
 import type { NodePatterns } from './node-patterns.js';
 

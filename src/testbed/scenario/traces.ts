@@ -1,6 +1,6 @@
 // Parsers for churn traces (time, node, state) and position traces (time, node, x, y).
 
-import { DURATION_UNITS } from '../../core/units.js';
+import { DURATION_UNITS } from '../../text/units.js';
 import type { MovementPath, Waypoint } from './mobility/plan-mobility.js';
 import {
   type AddNote,

@@ -1,7 +1,7 @@
 // Formatters for the values in a network file. Each formatter produces text that the matching schema parses back to the
 // same value.
 
-import { BINARY_UNITS } from '../../core/units.js';
+import { BINARY_UNITS } from '../../text/units.js';
 import type { NodePatterns } from './node-patterns.js';
 
 /** Formats a duration with its unit, for example `20 ms` or `1.5 s`. Zero is written without a unit. */

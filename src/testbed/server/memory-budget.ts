@@ -8,11 +8,11 @@
 // exceeds the stop threshold, the network with the most recent growth is stopped. An idle network is never charged.
 
 import { getHeapStatistics } from 'node:v8';
-import { formatBytes } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { BINARY_UNITS } from '../../core/units.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { formatBytes } from '../../text/format.js';
+import { BINARY_UNITS } from '../../text/units.js';
 import { EVENT_LOOP, type EventLoop } from '../engines/time-slicing.js';
 
 /** Fraction of the heap that requests can reserve. The garbage collector and temporary objects need the rest. */

@@ -1,8 +1,8 @@
 // Estimates of the memory that requests need, which the server checks against its budget before it allocates anything.
 // The sizes are rough. If an estimate is too low, the budget's measurement of the real heap stops the network instead.
 
-import { formatBytes, formatCount } from '../../core/format.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import { formatBytes, formatCount } from '../../text/format.js';
 import { MIN_NODE_BYTES } from '../runner/check-heap.js';
 import { MAX_CONTACTS, type Mobility } from '../scenario/mobility/plan-mobility.js';
 import { hasPercentages, isGlob, matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';

@@ -2,8 +2,8 @@
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { BINARY_UNITS } from '../../core/units.js';
 import { processMemory } from '../../node/process-memory.js';
+import { BINARY_UNITS } from '../../text/units.js';
 import type { Heap } from './memory-budget.js';
 
 /** Default size of V8's young generation, which counts toward the heap limit but cannot store long-lived objects. */

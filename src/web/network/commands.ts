@@ -2,7 +2,6 @@
 // actions go through `runCommand`, which waits for the model to reflect the change and then updates the status text.
 
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
-import { formatPercent } from '../../core/format.js';
 import {
   type Fault,
   type LinkSelection,
@@ -10,6 +9,7 @@ import {
   type NodeSelection,
 } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
+import { formatPercent } from '../../text/format.js';
 import { type Api } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 import {

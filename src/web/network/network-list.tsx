@@ -2,8 +2,8 @@
 
 import { useSignal } from '@preact/signals';
 import { Pause, Trash2, Waypoints } from 'lucide-preact';
-import { formatCount } from '../../core/format.js';
 import { type Network, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { formatCount } from '../../text/format.js';
 import type { Api } from '../api/api.js';
 import { LESSON_LIST_FRAGMENT, linkTo } from '../route.js';
 import { Badge, Callout, EmptyState, Page } from '../ui/components.js';

@@ -2,8 +2,8 @@
 
 import { ClipboardCheck } from 'lucide-preact';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
-import { formatPercent } from '../../core/format.js';
 import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { formatPercent } from '../../text/format.js';
 import { Callout, LoadingState } from '../ui/components.js';
 import { CommandError, Details, Table } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';

@@ -3,8 +3,8 @@
 
 import { ChartLine, RotateCcw } from 'lucide-preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { formatNumber } from '../../core/format.js';
-import { escapeName } from '../../core/protocol/names.js';
+import { escapeName } from '../../text/escape-name.js';
+import { formatNumber } from '../../text/format.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
 import { Card } from '../ui/components.js';
 import { useSampled } from '../ui/hooks.js';

@@ -6,8 +6,8 @@ import { Download, FolderOpen, Search } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
-import { formatBytes } from '../../core/format.js';
 import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
+import { formatBytes } from '../../text/format.js';
 import { Badge, Card, EmptyState, LoadingState } from '../ui/components.js';
 import {
   CommandButton,

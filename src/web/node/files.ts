@@ -3,7 +3,6 @@
 
 import type { Client } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
-import { formatBytes } from '../../core/format.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import {
   type DownloadProgress,
@@ -13,6 +12,7 @@ import {
   type SearchFilesResponse,
   type SearchMatch,
 } from '../../gen/web/peerster/v1/node_pb.js';
+import { formatBytes } from '../../text/format.js';
 import { describeError, type FileTransfer, isConnectionError, type NodeRef } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 

@@ -2,8 +2,8 @@
 
 import { type Signal, useSignal } from '@preact/signals';
 import { SearchX, Users, Waypoints } from 'lucide-preact';
-import { formatCount, formatNumber } from '../../core/format.js';
 import { type Member, MemberState } from '../../gen/web/peerster/v1/node_pb.js';
+import { formatCount, formatNumber } from '../../text/format.js';
 import { Badge, Card, EmptyState, Stat } from '../ui/components.js';
 import { MoreButton, matchesFilter, SearchField, Table } from '../ui/controls.js';
 import { MEMBER_STATES, MemberBadge, REASON_LABELS } from '../ui/member-states.js';

@@ -2,7 +2,7 @@
 
 import { Eye, Lock, LockOpen, Power } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
-import { formatCount } from '../../core/format.js';
+import { formatCount } from '../../text/format.js';
 import { Badge } from '../ui/components.js';
 import { ConfirmButton, CopyButton } from '../ui/controls.js';
 import { formatDuration } from '../ui/text.js';

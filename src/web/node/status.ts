@@ -6,7 +6,6 @@
 import { type Timestamp, timestampMs } from '@bufbuild/protobuf/wkt';
 import type { Client } from '@connectrpc/connect';
 import { readAll } from '../../../clients/typescript/src/values.js';
-import { formatCount } from '../../core/format.js';
 import {
   type Member,
   MemberState,
@@ -17,6 +16,7 @@ import {
   type Route,
   type VersionVectorEntry,
 } from '../../gen/web/peerster/v1/node_pb.js';
+import { formatCount } from '../../text/format.js';
 import { asSentence, formatAge, formatDuration, formatMessageId, listNames } from '../ui/text.js';
 
 /** A snapshot of a node. */

@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals';
 import { Activity, ListOrdered } from 'lucide-preact';
-import { formatCount, formatNumber } from '../../core/format.js';
+import { formatCount, formatNumber } from '../../text/format.js';
 import { createScale } from '../ui/chart.js';
 import { Badge, Card } from '../ui/components.js';
 import { matchesFilter, SearchField, Table } from '../ui/controls.js';

@@ -2,9 +2,9 @@
 
 import { ChartLine, CircleCheck, CircleX, FlaskConical, History, TriangleAlert } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
-import { formatNumber, formatPercent } from '../../core/format.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import { formatValue } from '../../testbed/report/format.js';
+import { formatNumber, formatPercent } from '../../text/format.js';
 import { CHART_MARGIN, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
 import { createScale } from '../ui/chart.js';
 import { Badge, Card, EmptyState, LoadingState, Stat } from '../ui/components.js';

@@ -17,10 +17,10 @@ import { formatAddress } from '../../../src/core/protocol/address.js';
 import { createContent } from '../../../src/core/protocol/content.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
-import { escapeName } from '../../../src/core/protocol/names.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { LineFormatter } from '../../../src/node/logging/line-formatter.js';
 import { type ParsedLine, parseLine, stripLoggerFormat } from '../../../src/node/logging/line-reader.js';
+import { escapeName } from '../../../src/text/escape-name.js';
 import { rumorOrRoute } from '../../support/messages.js';
 
 function readAll(written: string): ParsedLine[] {

@@ -1,13 +1,13 @@
 // Tests the SVG charts, their axes and label placement.
 
 import { describe, expect, test } from 'vitest';
-import { formatNumber } from '../../../src/core/format.js';
 import { barChart, histogramChart } from '../../../src/testbed/report/charts/bars.js';
 import { coverageChart, customMetricChart } from '../../../src/testbed/report/charts/coverage.js';
 import { composeFigure } from '../../../src/testbed/report/charts/figure.js';
 import { LabelPlacer, labelPositionsAround } from '../../../src/testbed/report/charts/labels.js';
 import { medianCharts } from '../../../src/testbed/report/charts/medians.js';
 import { COLORS } from '../../../src/testbed/report/tokens.js';
+import { formatNumber } from '../../../src/text/format.js';
 import { assertWellFormed, positionsOf, textsOf } from './read-chart.js';
 
 const AREA = { left: 0, right: 200, top: 0, bottom: 100 };

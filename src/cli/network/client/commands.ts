@@ -9,8 +9,6 @@ import { isUnreachable, PeersterError } from '../../../../clients/typescript/src
 import { selectNodes } from '../../../../clients/typescript/src/selection.js';
 import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
-import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
-import { escapeName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
 import { MemberChangeReason, MemberState } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -24,6 +22,8 @@ import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { parseFault, parseSelector } from '../../../testbed/scenario/yaml/parts/timeline.js';
 import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
+import { escapeName } from '../../../text/escape-name.js';
+import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
 import { ErrorWithHint, type Io, UsageError } from '../../io.js';
 import { printList } from '../../output/format-values.js';

@@ -2,7 +2,6 @@
 // JSON, JUnit XML and HTML. The text, JSON and HTML reports include provenance, such as the command line, so that the
 // runs can be reproduced.
 
-import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
 import { listEvidence, type Violation } from '../../../testbed/checker/result.js';
 import type { NetworkReport } from '../../../testbed/recording/network-report.js';
@@ -51,6 +50,7 @@ import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
+import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { type Io, writeOutput } from '../../io.js';
 import { formatRounded, formatSparkline } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';

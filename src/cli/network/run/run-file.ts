@@ -7,7 +7,6 @@
 import { writeFileSync } from 'node:fs';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
-import { formatCount, formatNumber } from '../../../core/format.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
@@ -30,6 +29,7 @@ import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes, strategiesOf } from '../../../testbed/scenario/strategy.js';
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
+import { formatCount, formatNumber } from '../../../text/format.js';
 import { encodeReplay } from '../../../web/network/replay.js';
 import {
   applyAndPrintRecipes,

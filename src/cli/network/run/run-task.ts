@@ -1,7 +1,6 @@
 // The part of `peerster network run` that can execute in a worker process: the runs themselves, and the collection of
 // the data that the output files need from a live network.
 import { join } from 'node:path';
-import { formatCount } from '../../../core/format.js';
 import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
 import type { CustomMetricSample } from '../../../testbed/recording/custom-metrics.js';
 import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
@@ -10,6 +9,7 @@ import type { ScenarioRun } from '../../../testbed/report/results.js';
 import { runScenarioRepeatedly } from '../../../testbed/runner/run-all.js';
 import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
 import type { Task, TaskContext } from '../../../testbed/runner/workers/worker-process.js';
+import { formatCount } from '../../../text/format.js';
 import { formatRounded } from '../../output/format-values.js';
 import { type ResolvedRunFlags, type ScenarioVariant, toFileName } from '../read-network-file.js';
 

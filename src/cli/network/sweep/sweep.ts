@@ -4,7 +4,6 @@
 // split into shards. Emulated runs execute in parallel worker processes. When all runs are complete, or on
 // `sweep merge`, the results are combined into tables and charts.
 import { availableParallelism } from 'node:os';
-import { formatCount, formatNumber } from '../../../core/format.js';
 import { formatValue } from '../../../testbed/report/format.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { mediansCsv, runsCsv } from '../../../testbed/report/sweep/csv.js';
@@ -43,6 +42,7 @@ import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { formatOverride } from '../../../testbed/scenario/yaml/overrides.js';
+import { formatCount, formatNumber } from '../../../text/format.js';
 import { ErrorWithHint, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';

@@ -2,10 +2,11 @@
 // node, so that a run fails at the step that caused the violation.
 
 import type { Node } from '../../../core/node.js';
-import { contentKey, formatPayload, textOf } from '../../../core/protocol/content.js';
+import { contentKey, textOf } from '../../../core/protocol/content.js';
 import { formatOrigin, nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
+import { formatPayload } from '../../../text/payload.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './node-table.js';
 

@@ -1,9 +1,9 @@
 // A preflight check that this machine has enough ports, file descriptors and memory for a network on real sockets.
 
 import { freemem } from 'node:os';
-import { formatNumber } from '../../../core/format.js';
 import { invalidSetting } from '../../../core/protocol/errors.js';
 import { readProcFile } from '../../../node/proc-file.js';
+import { formatNumber } from '../../../text/format.js';
 import { countLinks, type Links } from '../../scenario/topology/links.js';
 
 /** The resources that this machine has available for a network on real sockets. */

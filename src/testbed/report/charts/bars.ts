@@ -1,6 +1,6 @@
 // Bar charts and histograms.
 import * as Plot from '@observablehq/plot';
-import { formatNumber } from '../../../core/format.js';
+import { formatNumber } from '../../../text/format.js';
 import { renderChart } from './plot.js';
 import { color } from './theme.js';
 

@@ -1,6 +1,6 @@
 // Charts of values over time: delivery coverage, and the custom metrics that a strategy records.
 import * as Plot from '@observablehq/plot';
-import { formatNumber, formatPercent } from '../../../core/format.js';
+import { formatNumber, formatPercent } from '../../../text/format.js';
 import { valueAxis } from './axes.js';
 import { CARD_SIZE, renderChart } from './plot.js';
 import { color, seriesStyle } from './theme.js';

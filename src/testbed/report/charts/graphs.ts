@@ -9,7 +9,7 @@ import {
   type SimulationNodeDatum,
 } from 'd3-force';
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
-import { formatNumber } from '../../../core/format.js';
+import { formatNumber } from '../../../text/format.js';
 import { escapeMarkup, formatCoordinate, wrapInSvg } from '../format.js';
 import { LabelPlacer, labelPositionsAround } from './labels.js';
 

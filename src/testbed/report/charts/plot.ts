@@ -7,7 +7,7 @@
 // from a process-wide counter, so the output would depend on the charts that were rendered earlier.
 import * as Plot from '@observablehq/plot';
 import { DOMParser } from 'linkedom';
-import { formatNumber } from '../../../core/format.js';
+import { formatNumber } from '../../../text/format.js';
 import { color, seriesStyle } from './theme.js';
 
 /** Default chart size and margins, in pixels. */

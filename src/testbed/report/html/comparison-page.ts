@@ -1,6 +1,6 @@
 // The HTML report of a strategy comparison: a table of metrics, overlaid coverage curves, and each strategy's results.
 
-import { formatCount } from '../../../core/format.js';
+import { formatCount } from '../../../text/format.js';
 import { coverageChart } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
 import { CARD_SIZE } from '../charts/plot.js';

@@ -1,7 +1,7 @@
 // The HTML report of a scenario's runs. Each section function returns a heading with tables or charts, or undefined if
 // the section has no data.
 
-import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
+import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
 import { hasExternalNodes } from '../../scenario/scenario.js';

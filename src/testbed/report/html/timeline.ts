@@ -3,7 +3,7 @@
 // The timeline is HTML rather than an SVG chart, so that its text keeps its size at any width. If there are too many
 // faults for a lane each, all faults of one kind share a lane, and a table lists their times.
 
-import { formatCount, formatNumber } from '../../../core/format.js';
+import { formatCount, formatNumber } from '../../../text/format.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import {
   type Disruption,

@@ -1,7 +1,7 @@
 // The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter. A
 // sortable table lists all combinations.
 
-import { formatCount, formatNumber } from '../../../core/format.js';
+import { formatCount, formatNumber } from '../../../text/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import { type MedianPoint, medianCharts } from '../charts/medians.js';
 import { renderSymbol } from '../charts/plot.js';

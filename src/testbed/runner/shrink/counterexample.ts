@@ -5,11 +5,11 @@
 // response in which the two differ in a way that the protocol does not allow. Delta debugging then removes the earlier
 // inputs that are not needed to reproduce that difference.
 
-import { formatCount } from '../../../core/format.js';
 import type { Node } from '../../../core/node.js';
 import { textOf } from '../../../core/protocol/content.js';
 import { formatOrigin } from '../../../core/protocol/epoch.js';
 import { isRumor, isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
+import { formatCount } from '../../../text/format.js';
 import { decode } from '../../../wire/codec.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';

@@ -7,12 +7,12 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { formatBytes } from '../../../core/format.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS, settingUnit } from '../../../core/protocol/settings.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../node/storage/partial-files.js';
+import { formatBytes } from '../../../text/format.js';
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/metrics.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';

@@ -2,7 +2,7 @@
 // any machine, the young generation is small, and garbage can grow to three times the live data.
 import { totalmem } from 'node:os';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { BINARY_UNITS } from '../../../core/units.js';
+import { BINARY_UNITS } from '../../../text/units.js';
 
 const { MiB } = BINARY_UNITS;
 

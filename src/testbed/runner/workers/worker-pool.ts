@@ -7,8 +7,8 @@
 // the task. Emulated runs are deterministic, so none of these decisions affects a result.
 import { setMaxListeners } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
-import { formatBytes } from '../../../core/format.js';
-import { BINARY_UNITS } from '../../../core/units.js';
+import { formatBytes } from '../../../text/format.js';
+import { BINARY_UNITS } from '../../../text/units.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import { findRunningProgram } from '../../supervisor/built-program.js';
 import { MIN_NODE_BYTES } from '../check-heap.js';

@@ -9,7 +9,6 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import { readAll } from '../../../../clients/typescript/src/values.js';
-import { formatPayload } from '../../../core/protocol/content.js';
 import { nodeNameOf, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
 import type {
   Fault,
@@ -17,6 +16,7 @@ import type {
   NetworkEvent,
   WatchNetworkResponse,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import { formatPayload } from '../../../text/payload.js';
 import {
   type Api,
   type ConnectionState,

@@ -2,9 +2,9 @@
 // events the UI did not see, the data comes from ListRumors and GetRumor.
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
-import { formatPayload } from '../../../core/protocol/content.js';
 import { nodeNameOf, originOf } from '../../../core/protocol/epoch.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import { formatPayload } from '../../../text/payload.js';
 import type { NodeLifecycleState, NodeTable } from './changes.js';
 
 /** An interval during which a node had a rumor, ending when the node lost its state. */

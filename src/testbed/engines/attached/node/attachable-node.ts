@@ -7,7 +7,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
-import { formatCount } from '../../../../core/format.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.js';
 import { Random } from '../../../../core/protocol/random.js';
@@ -18,6 +17,7 @@ import type { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import type { UdpNodeOptions } from '../../../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../../node/udp/udp-node.js';
 import { type DatagramTransport, UdpSocket } from '../../../../node/udp/udp-socket.js';
+import { formatCount } from '../../../../text/format.js';
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
 import { deriveNodeRandom } from '../../options.js';

@@ -4,7 +4,7 @@
 // only if the network file specifies both. `checkMatrix` rejects a matrix that is passed as a graph file.
 
 import { invalidRequest } from '../../../../core/protocol/errors.js';
-import { DURATION_UNITS } from '../../../../core/units.js';
+import { DURATION_UNITS } from '../../../../text/units.js';
 import { roundToMicroseconds } from '../../links/link-rule.js';
 import { type AddNote, lineError, parseRows, type TextRow } from '../../text-rows.js';
 import { isMatrixCell, isMissingValue } from '../../unsupported-formats.js';

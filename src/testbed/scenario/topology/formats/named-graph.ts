@@ -5,7 +5,7 @@
 
 import { invalidRequest, type PeersterError } from '../../../../core/protocol/errors.js';
 import { validateName } from '../../../../core/protocol/node-name.js';
-import { DURATION_UNITS } from '../../../../core/units.js';
+import { DURATION_UNITS } from '../../../../text/units.js';
 import { catchError } from '../../catch-error.js';
 import { roundToMicroseconds } from '../../links/link-rule.js';
 import { type AddNote, lineError, splitWords } from '../../text-rows.js';

@@ -7,7 +7,7 @@ import {
   quantityPattern,
   rangePattern,
   SIZE_UNITS,
-} from '../../../../core/units.js';
+} from '../../../../text/units.js';
 import { roundToMicroseconds } from '../../links/link-rule.js';
 import { quantity, type ScalarSchema } from './scalars.js';
 import type { JsonSchema } from './shape.js';

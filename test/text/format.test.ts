@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { formatBytes, formatPercent } from '../../src/core/format.js';
+import { formatBytes, formatPercent } from '../../src/text/format.js';
 
 describe('formatBytes', () => {
   test.each([
