@@ -3,9 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readHashBlock } from '../../../src/core/files/blocks.js';
-import { HashTree, HashTreeBuilder } from '../../../src/core/files/hash-tree.js';
+import { HashTree } from '../../../src/core/files/hash-tree.js';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import { type SearchResult, searchReply, searchResult } from '../../../src/core/protocol/packet.js';
+import { HashTreeBuilder } from '../../../src/node/storage/blobs/hash-tree-builder.js';
 import { courseMetahash, nativeSha256, seededBytes } from '../../support/bytes.js';
 import { forwardedPackets } from './files-harness.js';
 

@@ -11,12 +11,12 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CHUNK_BYTES, readHashBlock } from '../../../core/files/blocks.js';
 import { LocalFile } from '../../../core/files/catalog.js';
-import { type BlockSource, walkStoredFile } from '../../../core/files/walk.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import { readFullySync, replaceDurably, syncDirectory, TEMPORARY_SUFFIX } from './open-file.js';
 import { sha256 } from './sha256.js';
 import type { Volume } from './volume.js';
+import { type BlockSource, walkStoredFile } from './walk.js';
 
 interface Entry {
   readonly name: string;

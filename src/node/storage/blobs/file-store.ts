@@ -11,7 +11,6 @@ import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { AssemblyRequest, ChunkRange, FileHost } from '../../../core/files/file-host.js';
 import type { FileSharing, SharedFile } from '../../../core/files/files.js';
-import { walkHashTree } from '../../../core/files/walk.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
@@ -23,6 +22,7 @@ import { OpenFile } from './open-file.js';
 import { sha256 } from './sha256.js';
 import { type BlockWriter, indexFile, readStoredFile, storeAndIndexStream } from './stored-file.js';
 import { openTemporaryVolume, type Volume } from './volume.js';
+import { walkHashTree } from './walk.js';
 
 /** Runs a callback on the node's file-sharing state as one step of the node. */
 type FilesCommand = <T>(act: (files: FileSharing) => T) => T;

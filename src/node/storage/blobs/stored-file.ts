@@ -5,11 +5,12 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { sanitizeFileName } from '../../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { SharedFile } from '../../../core/files/files.js';
-import { HashTree, HashTreeBuilder } from '../../../core/files/hash-tree.js';
+import { HashTree } from '../../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { limitError, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { BlockStore } from './block-store.js';
+import { HashTreeBuilder } from './hash-tree-builder.js';
 import { sha256 } from './sha256.js';
 
 /** Size of the pieces in which a stored file is streamed to a reader. */

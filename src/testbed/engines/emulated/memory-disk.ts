@@ -5,11 +5,12 @@ import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { AssemblyRequest, FileHost } from '../../../core/files/file-host.js';
 import type { FileSharing, SharedFile } from '../../../core/files/files.js';
-import { HashTree, HashTreeBuilder } from '../../../core/files/hash-tree.js';
-import { walkHashTree } from '../../../core/files/walk.js';
+import { HashTree } from '../../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { HashTreeBuilder } from '../../../node/storage/blobs/hash-tree-builder.js';
+import { walkHashTree } from '../../../node/storage/blobs/walk.js';
 
 /** Schedules an action on the node's file subsystem as a later step of the node. */
 type Defer = (input: (files: FileSharing) => void) => void;

@@ -1,7 +1,6 @@
 // Traverses the stored part of a file's hash tree. Hosts use the traversal to find the chunks that survived a restart
 // and the blocks that are still in use.
 
-import { toHex } from '../hashing/hash.js';
 import {
   CHUNK_BYTES,
   type ExpectedBlock,
@@ -9,7 +8,8 @@ import {
   fileBytesPerBlock,
   type HashBlock,
   readHashBlock,
-} from './blocks.js';
+} from '../../../core/files/blocks.js';
+import { toHex } from '../../../core/hashing/hash.js';
 
 /** Synchronous access to a block store. */
 export interface BlockSource {
