@@ -1,7 +1,7 @@
 // The defaults that connect the cluster name, the cluster key and membership. The library and `peerster node` share them.
 
-import { DEFAULT_CLUSTER } from '../core/protocol/cluster.js';
 import { invalidSetting } from '../core/protocol/errors.js';
+import { DEFAULT_CLUSTER } from './option-checks.js';
 
 /** The options that determine how a node takes part in a cluster. See docs/guides/run-a-cluster.md. */
 export interface ClusterOptions {

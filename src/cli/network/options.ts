@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Option, type Command as Parser } from 'commander';
-import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { checkStrategyName } from '../../node/option-checks.js';
 import {
   formatOptions,
   quoteShellWord,

@@ -6,9 +6,10 @@
 // recorded in `sources`, so that reports can list their inputs.
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative, resolve } from 'node:path';
-import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, type Settings, type SettingValue, settings } from '../../core/protocol/settings.js';
+import { checkStrategyName } from '../../node/option-checks.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
 import { type AttachedNode, mapCredentialPaths } from '../../testbed/scenario/attached-node.js';
 import {

@@ -6,18 +6,18 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, MAX_CONNECTION_LIMIT, parseOrigins } from '../../api/server/bind.js';
-import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
+import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { SIGNATURES_REMOVED } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import {
-  SETTING_NAMES,
-  type Settings,
-  type SettingValue,
-  validateStrategySettings,
-} from '../../core/protocol/settings.js';
+import { SETTING_NAMES, type Settings, type SettingValue } from '../../core/protocol/settings.js';
 import { resolveClusterOptions } from '../../node/cluster-options.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
+import {
+  checkStrategyName,
+  validateClusterMember,
+  validateClusterName,
+  validateStrategySettings,
+} from '../../node/option-checks.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
 import { SYNC_MODES } from '../../node/sync-mode.js';
 import { listInterfaces } from '../../node/udp/addresses/interfaces.js';

@@ -2,9 +2,7 @@
 // share.
 
 import type { NodeComponents } from '../delivery/components.js';
-import { invalidRequest } from '../protocol/errors.js';
 import { Capability } from '../protocol/packet.js';
-import { suggestSpelling } from '../protocol/spelling.js';
 import type { Dissemination } from './dissemination.js';
 import { Mongering } from './mongering.js';
 import type { MetricRecorder } from './strategy-context.js';
@@ -56,20 +54,4 @@ export const DEFAULT_STRATEGY: StrategyName = 'tree';
 /** Returns whether `name` is the name of a built-in strategy. */
 export function isStrategyName(name: string): name is StrategyName {
   return Object.hasOwn(BUILT_IN_STRATEGIES, name);
-}
-
-/**
- * Validates a strategy name or module path and returns it unchanged.
- *
- * @throws PeersterError with code INVALID_REQUEST if `text` is neither a built-in strategy nor a path.
- */
-export function checkStrategyName(text: string): string {
-  if (isStrategyName(text) || /[./\\]/.test(text)) return text;
-  const names = Object.keys(BUILT_IN_STRATEGIES);
-  const suggestion = suggestSpelling(text, names);
-  const advice =
-    suggestion === undefined
-      ? `use ${names.join(', ')} or the path of a custom strategy, for example ./my-strategy.ts`
-      : `did you mean "${suggestion}"?`;
-  throw invalidRequest(`unknown dissemination strategy "${text}"; ${advice}`);
 }

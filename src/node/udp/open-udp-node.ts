@@ -5,7 +5,6 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { closeSync } from 'node:fs';
 import {
   BUILT_IN_STRATEGIES,
-  checkStrategyName,
   DEFAULT_STRATEGY,
   type DisseminationFactory,
   isStrategyName,
@@ -13,16 +12,21 @@ import {
 import { strategyFactoryFromFunction } from '../../core/dissemination/custom-strategy.js';
 import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { validateClusterMember, validateClusterName } from '../../core/protocol/cluster.js';
 import type { Connections } from '../../core/protocol/context.js';
 import { invalidRequest, SIGNATURES_REMOVED } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { validateName } from '../../core/protocol/node-name.js';
-import { type Settings, settings, validateStrategySettings } from '../../core/protocol/settings.js';
+import { type Settings, settings } from '../../core/protocol/settings.js';
 import { ClusterKeyFile } from '../cluster-key-file.js';
 import { type ClusterOptions, resolveClusterOptions } from '../cluster-options.js';
 import { LimitMonitor } from '../limit-monitor.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
+import {
+  checkStrategyName,
+  validateClusterMember,
+  validateClusterName,
+  validateStrategySettings,
+} from '../option-checks.js';
 import { processMemory } from '../process-memory.js';
 import { openStoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';

@@ -2,11 +2,11 @@
 // options.
 
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import { validateClusterMember } from '../../core/protocol/cluster.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
+import { validateClusterMember } from '../../node/option-checks.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';

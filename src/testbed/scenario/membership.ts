@@ -4,9 +4,9 @@
 //   unless a fault prevents it, and the network's links are those that the nodes have opened.
 // - Without seeds, the topology is fixed, and the nodes monitor the links that it defines.
 
-import { DEFAULT_CLUSTER } from '../../core/protocol/cluster.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Tags } from '../../core/protocol/member.js';
+import { DEFAULT_CLUSTER } from '../../node/option-checks.js';
 import { courseOfNetwork, type ProgramAssignment } from './programs/external-program.js';
 
 /** Enables membership and failure detection on every node of a network. */

@@ -3,12 +3,8 @@
 
 import { DEFAULT_STRATEGY, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidSetting } from '../../core/protocol/errors.js';
-import {
-  describeUnusedSetting,
-  findUnusedSettings,
-  type Settings,
-  validateStrategySettings,
-} from '../../core/protocol/settings.js';
+import type { Settings } from '../../core/protocol/settings.js';
+import { describeUnusedSetting, findUnusedSettings, validateStrategySettings } from '../../node/option-checks.js';
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
 

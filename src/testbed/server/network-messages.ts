@@ -5,11 +5,12 @@ import { toDuration, toTimestamp } from '../../../clients/typescript/src/duratio
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { stringToEnum } from '../../api/messages/enums.js';
-import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
+import { checkStrategyName } from '../../node/option-checks.js';
 import type { Result, Violation } from '../checker/result.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import {

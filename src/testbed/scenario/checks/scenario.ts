@@ -4,13 +4,13 @@
 // fail. Problems are collected instead of thrown, so users can fix them all at once. Parts that are valid but have no
 // effect produce notes.
 
-import { validateClusterMember, validateClusterName } from '../../../core/protocol/cluster.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type Settings, settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
+import { validateClusterMember, validateClusterName } from '../../../node/option-checks.js';
 import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '../assertion.js';
 import { catchError } from '../catch-error.js';
 import { planChurn } from '../churn/churn.js';

@@ -3,8 +3,9 @@
 
 import { apiError, type ErrorMessageBuilder } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
+import { checkSettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
+import { validateStrategySettings } from '../../../node/option-checks.js';
 import type { Engine } from '../../engines/engine.js';
 import { readRestartMemory } from '../../engines/fault-messages.js';
 import { createPacer } from '../../engines/time-slicing.js';

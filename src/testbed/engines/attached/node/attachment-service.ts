@@ -20,7 +20,6 @@ import { type ListeningServer, listen } from '../../../../api/server/listen.js';
 import { createReflectionMethods } from '../../../../api/server/reflection.js';
 import { ServiceContext } from '../../../../api/service-context.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
-import { validateClusterMember, validateClusterName } from '../../../../core/protocol/cluster.js';
 import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
 import { validateTags } from '../../../../core/protocol/member.js';
 import { settings } from '../../../../core/protocol/settings.js';
@@ -38,6 +37,7 @@ import {
 import { type Fault, NodeState } from '../../../../gen/peerster/v1alpha/network.js';
 import { resolveClusterOptions } from '../../../../node/cluster-options.js';
 import type { NodeControl } from '../../../../node/control/node-control.js';
+import { validateClusterMember, validateClusterName } from '../../../../node/option-checks.js';
 import { parseAddress } from '../../../../node/udp/addresses/address.js';
 import { createPeer } from '../../../../node/udp/addresses/address-book.js';
 import { resolveHosts } from '../../../../node/udp/addresses/hosts.js';

@@ -1,8 +1,9 @@
 // YAML schemas for the `strategy` key of a network file.
 
 import { isMap, type Node, type Pair } from 'yaml';
-import { checkStrategyName, isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
+import { isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import type { StrategyParameters } from '../../../../core/dissemination/strategy.js';
+import { checkStrategyName } from '../../../../node/option-checks.js';
 import { catchError } from '../../catch-error.js';
 import { formatStrategyReference, parseStrategyReference } from '../../strategy-reference.js';
 import { checked, keyOf, record, transform, withShorthand } from '../shape/compounds.js';

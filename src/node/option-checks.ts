@@ -1,0 +1,101 @@
+// Checks the cluster, the strategy and the settings that a user has chosen, before a host creates a node. The emulator
+// runs these checks too, so this file must not use Node.js modules.
+
+import { BUILT_IN_STRATEGIES, isStrategyName } from '../core/dissemination/built-in-strategies.js';
+import { CLUSTER_NAME_PATTERN, MAX_CLUSTER_NAME_BYTES } from '../core/protocol/cluster.js';
+import { invalidRequest, invalidSetting } from '../core/protocol/errors.js';
+import type { Settings } from '../core/protocol/settings.js';
+import {
+  SETTING_DEFINITIONS,
+  SETTING_NAMES,
+  type SettingDefinition,
+  type SettingName,
+  type UncheckedSettings,
+} from '../core/protocol/settings.js';
+import { suggestSpelling } from '../core/protocol/spelling.js';
+
+/** The cluster of a node that has seeds or a cluster key but no cluster name. */
+export const DEFAULT_CLUSTER = 'default';
+
+/** Returns `name` if it is a valid cluster name, and throws INVALID_SETTING otherwise. */
+export function validateClusterName(name: string): string {
+  if (typeof name === 'string' && CLUSTER_NAME_PATTERN.test(name)) return name;
+  throw invalidSetting(
+    `invalid cluster name ${JSON.stringify(name).slice(0, 80)}: must be 1 to ${MAX_CLUSTER_NAME_BYTES} ASCII letters, digits, ".", "_" or "-", starting with a letter or digit`,
+  );
+}
+
+/**
+ * Throws INVALID_SETTING if a node with this configuration cannot be a member of `cluster`. Does nothing if `cluster`
+ * is undefined.
+ */
+export function validateClusterMember(
+  cluster: string | undefined,
+  { extensions }: Partial<Settings>,
+  isSimple: boolean,
+): void {
+  if (cluster === undefined) return;
+  if (isSimple)
+    throw invalidSetting(
+      `simple mode is not supported in cluster "${cluster}" because simple messages are not replicated; use another strategy or remove the cluster name`,
+    );
+  if (extensions === false)
+    throw invalidSetting(
+      `extensions=false is not supported in cluster "${cluster}" because clusters rely on the protocol extensions; remove the setting or the cluster name`,
+    );
+}
+
+/**
+ * Validates a strategy name or module path and returns it unchanged.
+ *
+ * @throws PeersterError with code INVALID_REQUEST if `text` is neither a built-in strategy nor a path.
+ */
+export function checkStrategyName(text: string): string {
+  if (isStrategyName(text) || /[./\\]/.test(text)) return text;
+  const names = Object.keys(BUILT_IN_STRATEGIES);
+  const suggestion = suggestSpelling(text, names);
+  const advice =
+    suggestion === undefined
+      ? `use ${names.join(', ')} or the path of a custom strategy, for example ./my-strategy.ts`
+      : `did you mean "${suggestion}"?`;
+  throw invalidRequest(`unknown dissemination strategy "${text}"; ${advice}`);
+}
+
+/** A setting that the user specified but that has no effect, because no node uses the strategy that it applies to. */
+export interface UnusedSetting {
+  readonly name: SettingName;
+  /** The strategy that the setting applies to. */
+  readonly requiredStrategy: string;
+  /** The strategies that the nodes use. */
+  readonly strategies: readonly string[];
+}
+
+export function findUnusedSettings(changes: UncheckedSettings, strategies: readonly string[]): UnusedSetting[] {
+  return SETTING_NAMES.flatMap((name) => {
+    const { strategy: requiredStrategy }: SettingDefinition = SETTING_DEFINITIONS[name];
+    return changes[name] === undefined || requiredStrategy === undefined || strategies.includes(requiredStrategy)
+      ? []
+      : [{ name, requiredStrategy, strategies }];
+  });
+}
+
+export function describeUnusedSetting({ name, requiredStrategy, strategies }: UnusedSetting): string {
+  return `setting ${name} applies only to the ${requiredStrategy} strategy, but nodes use ${strategies.join(' and ')}`;
+}
+
+/**
+ * Throws INVALID_SETTING if a setting has a non-default value but does not apply to `strategy`.
+ *
+ * @param strategy The default strategy, which is in effect because the user did not choose a strategy.
+ * @param advise Returns the end of the error message, which explains how to select the required strategy.
+ */
+export function validateStrategySettings(
+  changes: UncheckedSettings,
+  strategy: string,
+  advise = (requiredStrategy: string) => `by default; add strategy: ${requiredStrategy}`,
+): void {
+  const unused = findUnusedSettings(changes, [strategy]).find(
+    ({ name }) => changes[name] !== SETTING_DEFINITIONS[name].default,
+  );
+  if (unused !== undefined) throw invalidSetting(`${describeUnusedSetting(unused)} ${advise(unused.requiredStrategy)}`);
+}
