@@ -20,12 +20,7 @@ import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import {
-  clusterRequiredError,
-  toPrivateText,
-  validateAttribute,
-  validateAttributes,
-} from '../core/protocol/validation.js';
+import { clusterRequiredError, validateAttribute, validateAttributes } from '../core/protocol/validation.js';
 import type { MessageLog } from '../core/rumors/log.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';
@@ -39,6 +34,7 @@ import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
 import { VERSION } from '../version.js';
 import { NodeFiles } from './embedded-files.js';
+import { toPrivateText } from './private-text.js';
 import { throwPublicError, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
 

@@ -3,7 +3,6 @@
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { toPublicContent } from '../../core/protocol/content.js';
-import { splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import {
   EVENT_KINDS,
@@ -20,6 +19,7 @@ import {
   TraceEvent,
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
+import { splitOrigin } from '../../text/origin.js';
 import { stringToEnum } from './enums.js';
 import { toGap } from './log-messages.js';
 

@@ -3,12 +3,12 @@
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { toPublicContent } from '../../core/protocol/content.js';
-import { splitOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { clusterRequiredError, validateAttribute } from '../../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import type { EntryFilter, VisibleEntry } from '../../node/log-reader.js';
+import { splitOrigin } from '../../text/origin.js';
 import { enumToString, stringToEnum } from './enums.js';
 
 const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {

@@ -3,7 +3,6 @@
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { STALL_CAUSES } from '../../core/delivery/stall-detector.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { splitOrigin } from '../../core/protocol/epoch.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings, settingUnit } from '../../core/protocol/settings.js';
 import {
@@ -19,6 +18,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
 import { listVersionVector } from '../../node/control/version-vector.js';
+import { splitOrigin } from '../../text/origin.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import { stringToEnum } from '../messages/enums.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';

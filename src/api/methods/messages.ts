@@ -5,7 +5,6 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
-import { validateEpoch } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
@@ -27,6 +26,7 @@ import type { NodeClock } from '../../node/control/node-control.js';
 import { resolveOrigin } from '../../node/control/version-vector.js';
 import { type EntryFilter, type ReadLimits, readLog } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
+import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
 import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';

@@ -10,11 +10,11 @@ import type { ReplicaRequest } from '../../core/delivery/replica-tracker.js';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node } from '../../core/node.js';
 import { type Content, contentKey, createContent, pickAttributes } from '../../core/protocol/content.js';
-import { formatOrigin, joinOrigin, splitOrigin } from '../../core/protocol/epoch.js';
+import { joinOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest, limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
-import { checkPlainText, toPrivateText, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
+import { checkPlainText, validateAttributes, validatePayload } from '../../core/protocol/validation.js';
 import { summarize } from '../../core/rumors/log-entry.js';
 import type {
   BatchSendMessagesRequest,
@@ -25,7 +25,9 @@ import type {
 import { awaitRoute } from '../../node/control/await-route.js';
 import { awaitChange, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
+import { formatOrigin, splitOrigin } from '../../text/origin.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
+import { toPrivateText } from '../private-text.js';
 import { IdempotencyCache } from '../server/idempotency-cache.js';
 import type { ServiceContext } from '../service-context.js';
 import { toWaitOptions } from './messages.js';

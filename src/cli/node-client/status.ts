@@ -5,7 +5,7 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { enumToString } from '../../api/messages/enums.js';
 import { decodePosition } from '../../api/messages/resume-token.js';
 import { REACHABILITIES, type Reachability } from '../../core/peers/reachability.js';
-import { formatOrigin, joinOrigin } from '../../core/protocol/epoch.js';
+import { joinOrigin } from '../../core/protocol/epoch.js';
 import {
   GetVersionVectorResponse,
   Node as NodeInfo,
@@ -15,6 +15,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatBytes, formatCount, formatNumber } from '../../text/format.js';
+import { formatOrigin } from '../../text/origin.js';
 import { commanderCommand } from '../commander-command.js';
 import { formatMinutes, formatTags } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';

@@ -2,11 +2,11 @@
 
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PortAccess } from '../../api/server/port-access.js';
-import { formatOrigin, originOf } from '../../core/protocol/epoch.js';
-import { toNetworkTime } from '../../core/protocol/virtual-epoch.js';
 import type { Timestamp } from '../../gen/google/protobuf/timestamp.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import { formatBytes, formatNumber } from '../../text/format.js';
+import { toNetworkTime } from '../../text/network-time.js';
+import { formatOrigin, originOf } from '../../text/origin.js';
 import type { Io } from '../io.js';
 
 const BAR_LEVELS = '▁▂▃▄▅▆▇█';

@@ -3,7 +3,7 @@
 // Inside the core and on the wire, a name and an epoch together are one ordinary origin string. The separator is a
 // control character, which a node name cannot contain. An origin without an epoch is just the node's name.
 
-import { invalidRequest, PeersterError } from './errors.js';
+import { PeersterError } from './errors.js';
 import { LIMITS } from './limits.js';
 import type { SecureRandom } from './random.js';
 import { utf8Length } from './utf8.js';
@@ -31,27 +31,6 @@ export function epochOf(origin: string): string {
   return hasEpoch(origin) ? origin.slice(-EPOCH_LENGTH) : '';
 }
 
-/** Returns an origin in the form in which the API reports it. */
-export function splitOrigin(origin: string): { origin: string; epoch?: string } {
-  return hasEpoch(origin) ? { origin: nodeNameOf(origin), epoch: epochOf(origin) } : { origin };
-}
-
-/** Reverses `splitOrigin`. */
-export function originOf({
-  origin,
-  epoch = '',
-}: {
-  readonly origin: string;
-  readonly epoch?: string | undefined;
-}): string {
-  return joinOrigin(origin, epoch);
-}
-
-/** Formats an origin for diagnostics, as `name` or `name@epoch`. */
-export function formatOrigin(origin: string): string {
-  return hasEpoch(origin) ? `${nodeNameOf(origin)}@${epochOf(origin)}` : origin;
-}
-
 /** Returns whether a string is an epoch, which consists of 16 lowercase hexadecimal digits. */
 export function isEpoch(text: string): boolean {
   return EPOCH_PATTERN.test(text);
@@ -68,12 +47,6 @@ export function drawEpoch(random: SecureRandom): string {
   return [random.next(), random.next()].map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 
-/** Throws INVALID_REQUEST unless the epoch in a request is valid or empty. */
-export function validateEpoch(epoch: string): void {
-  if (epoch !== '' && !isEpoch(epoch))
-    throw invalidRequest(`invalid epoch "${epoch.slice(0, 40)}": must be the epoch of a message, or unset`);
-}
-
 /** Throws INVALID_NAME if a node name leaves no room for an epoch. */
 export function validateClusterNodeName(name: string): void {
   if (utf8Length(name) <= MAX_CLUSTER_NODE_NAME_BYTES) return;
@@ -83,6 +56,7 @@ export function validateClusterNodeName(name: string): void {
   );
 }
 
-function hasEpoch(origin: string): boolean {
+/** Returns whether an origin ends with an epoch. */
+export function hasEpoch(origin: string): boolean {
   return origin.length > EPOCH_LENGTH + 1 && origin[origin.length - EPOCH_LENGTH - 1] === SEPARATOR;
 }

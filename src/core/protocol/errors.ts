@@ -88,15 +88,6 @@ export function isOverBudgetError(error: unknown): boolean {
   return error instanceof PeersterError && error.code === 'MEMORY_BUDGET_EXCEEDED';
 }
 
-/**
- * Returns whether an error means that the disk is full or that the user's quota is exhausted. `error` is a system
- * error, or a `PeersterError` whose metadata has the system error code under the key `system`.
- */
-export function isDiskFullError(error: unknown): boolean {
-  const code = error instanceof PeersterError ? error.metadata['system'] : (error as { readonly code?: unknown }).code;
-  return code === 'ENOSPC' || code === 'EDQUOT';
-}
-
 /** The error message for every flag, option and setting of message signatures, which no longer exist. */
 export const SIGNATURES_REMOVED =
   'message signatures have been removed; create a key with "peerster cluster-key create" and start every node with -cluster-key';

@@ -24,16 +24,6 @@ export function validateName(name: string, owner = 'node'): string {
   throw new PeersterError('INVALID_NAME', `invalid ${owner} name "${shown}": ${problem}`);
 }
 
-/** Validates the name of a testbed node like `validateName`, and also rejects the wildcard `*`. */
-export function validateTestbedNodeName(name: string): string {
-  if (name === '*')
-    throw new PeersterError(
-      'INVALID_NAME',
-      'invalid node name "*": reserved as the wildcard for all nodes in a network',
-    );
-  return validateName(name);
-}
-
 /** Returns why a name is invalid, or undefined if it is valid. */
 export function findNameError(name: string): string | undefined {
   if (name === '') return 'must not be empty';

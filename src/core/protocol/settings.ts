@@ -658,8 +658,3 @@ export function settingUnit(definition: SettingDefinition): string {
   if (definition.type === 'integer') return definition.unit;
   return { boolean: '0 or 1', duration: 'ms', size: 'bytes', probability: 'fraction' }[definition.type];
 }
-
-/** Converts booleans to 1 and 0 for the gRPC API and the stdio protocol, which carry every setting as a number. */
-export function toNumericSettings(values: Settings): Record<SettingName, number> {
-  return Object.fromEntries(SETTING_NAMES.map((name) => [name, Number(values[name])])) as Record<SettingName, number>;
-}

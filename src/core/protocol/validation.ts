@@ -167,14 +167,6 @@ export function clusterRequiredError(): PeersterError {
   );
 }
 
-/** Returns the text of a private message. Throws INVALID_REQUEST if it has a topic or a binary payload. */
-export function toPrivateText(content: Content): string {
-  if (isPlainText(content)) return content.payload;
-  throw invalidRequest(
-    'a private message cannot have a topic or a binary payload; send plain text, or publish the message to all nodes',
-  );
-}
-
 /** Throws INVALID_STATE if a content requires a cluster. */
 export function checkPlainText(content: Content): void {
   if (!isPlainText(content)) throw clusterRequiredError();

@@ -2,8 +2,8 @@
 // remote node could otherwise use them to flood the log.
 
 import { formatAddress } from '../../core/protocol/address.js';
-import { splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
+import { splitOrigin } from '../../text/origin.js';
 import type { LogFields } from './log-options.js';
 import { LogThrottle } from './log-throttle.js';
 import type { Logger } from './logger.js';

@@ -4,8 +4,8 @@
 // that have a rumor, for obstacles such as failed links, packet loss and stopped nodes. `formatObstacle` describes an
 // obstacle for the user.
 
-import { formatOrigin } from '../../core/protocol/epoch.js';
 import { formatPercent } from '../../text/format.js';
+import { formatOrigin } from '../../text/origin.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
 import { countNodesAndLinks, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';

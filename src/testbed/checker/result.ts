@@ -1,8 +1,8 @@
 // Evaluates a finished run. `checkAssertion` checks one assertion against the recorded data. `computeResult` combines
 // the assertion results with the run monitor's observations into an outcome (PASS, FAIL or INVALID) and its reasons.
 
-import { formatOrigin } from '../../core/protocol/epoch.js';
 import { formatPercent } from '../../text/format.js';
+import { formatOrigin } from '../../text/origin.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import type { PrintedLine } from '../engines/engine.js';
 import type { NetworkReport } from '../recording/network-report.js';

@@ -3,9 +3,9 @@
 // delivered it, and the hop count.
 
 import type { Peer } from '../../core/protocol/context.js';
-import { formatOrigin } from '../../core/protocol/epoch.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
+import { formatOrigin } from '../../text/origin.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { CustomMetricCollector } from './custom-metrics.js';

@@ -1,6 +1,6 @@
 // Collects the per-node data that the charts of an HTML report need and that a `NetworkReport` does not contain.
 
-import { formatOrigin } from '../../core/protocol/epoch.js';
+import { formatOrigin } from '../../text/origin.js';
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
 import type { RunHistory } from '../recording/run-history.js';
 import { type Infection, MAX_MAP_NODES, MAX_TREE_NODES, type MapVertex } from './charts/graphs.js';

@@ -1,7 +1,7 @@
 // Exports run results in machine-readable formats: JSON, CSV and JUnit XML.
 
-import { formatOrigin } from '../../core/protocol/epoch.js';
 import { settings } from '../../core/protocol/settings.js';
+import { formatOrigin } from '../../text/origin.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, listEvidence } from '../checker/result.js';

@@ -1,6 +1,7 @@
 // Tracks the epoch in which each node of a cluster has published most recently, for requests that omit the epoch.
 
-import { joinOrigin, nodeNameOf, validateEpoch } from '../../core/protocol/epoch.js';
+import { joinOrigin, nodeNameOf } from '../../core/protocol/epoch.js';
+import { validateEpoch } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
 
 /** The origin under which each node of a cluster has published most recently. */

@@ -3,10 +3,10 @@
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { stringToEnum } from '../../api/messages/enums.js';
 import { toTraceEvent } from '../../api/messages/event-messages.js';
-import { splitOrigin } from '../../core/protocol/epoch.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { MemberChangeReason, MemberState } from '../../gen/peerster/v1/node.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
+import { splitOrigin } from '../../text/origin.js';
 import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
 import { DROP } from '../scenario/links/link-rule.js';

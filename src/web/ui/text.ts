@@ -3,10 +3,11 @@
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
 import { escapeCharacter } from '../../core/protocol/names.js';
-import { toNetworkTime, VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
+import { VIRTUAL_EPOCH_MS } from '../../core/protocol/virtual-epoch.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { escapeName } from '../../text/escape-name.js';
 import { formatCount } from '../../text/format.js';
+import { toNetworkTime } from '../../text/network-time.js';
 
 /** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {

@@ -1,11 +1,12 @@
 // The virtual-time harness for stdio nodes. The clock does not advance while the node computes a step, so the speed of
 // the machine does not affect the protocol deadlines.
 import { setImmediate } from 'node:timers/promises';
-import { settings, toNumericSettings } from '../../../core/protocol/settings.js';
+import { settings } from '../../../core/protocol/settings.js';
 import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/node-table.js';
 import { StdioNodeDriver } from '../../../testbed/engines/emulated/stdio-driver.js';
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
+import { toNumericSettings } from '../../../testbed/engines/numeric-settings.js';
 import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
 import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
 import { courseOfProgram } from '../../../testbed/scenario/programs/external-program.js';

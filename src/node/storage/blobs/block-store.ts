@@ -14,7 +14,8 @@
 
 import { lowerBound } from '../../../core/collections.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
-import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import { isDiskFullError } from '../disk-full.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { type Extent, PAGE_BYTES, SLOTS_PER_PAGE, type Volume } from './volume.js';
 

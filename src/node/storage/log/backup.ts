@@ -7,8 +7,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { toHex } from '../../../core/hashing/hash.js';
-import { isDiskFullError } from '../../../core/protocol/errors.js';
 import { sha256 } from '../blobs/sha256.js';
+import { isDiskFullError } from '../disk-full.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
 import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';

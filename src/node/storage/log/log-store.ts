@@ -13,9 +13,10 @@
 // - Failed (`failure` is set): any other disk error occurred. This state is permanent, because the contents of the disk
 //   are unknown after a failed sync.
 
-import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import type { SyncMode } from '../../sync-mode.js';
+import { isDiskFullError } from '../disk-full.js';
 import type { LogDisk, LogFile } from './log-disk.js';
 import {
   CLEAN_SHUTDOWN_STATE,

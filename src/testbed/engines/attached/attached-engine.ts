@@ -12,7 +12,6 @@ import type { RouteCredentials } from '../../../api/node-route.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
-import { toNumericSettings } from '../../../core/protocol/settings.js';
 import type {
   SentDatagram,
   UpdateAttachmentResponse,
@@ -25,6 +24,7 @@ import { checkAttachedFault, type LinkFault } from '../../scenario/faults/fault.
 import { faultsOfLink } from '../../scenario/faults/per-link-behavior.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { toFaultMessage } from '../fault-messages.js';
+import { toNumericSettings } from '../numeric-settings.js';
 import type { EngineOptions } from '../options.js';
 import { RemoteInstance } from '../processes/remote-instance.js';
 import { closeOnFailure, type NodeInit, type NodeInstance } from '../sockets/node-instance.js';

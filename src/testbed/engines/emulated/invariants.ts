@@ -3,9 +3,10 @@
 
 import type { Node } from '../../../core/node.js';
 import { contentKey, textOf } from '../../../core/protocol/content.js';
-import { formatOrigin, nodeNameOf } from '../../../core/protocol/epoch.js';
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
+import { formatOrigin } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './node-table.js';

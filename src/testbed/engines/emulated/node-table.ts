@@ -4,11 +4,11 @@
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { withClusterHeader } from '../../../wire/cluster-header.js';
 import { encode, type WirePacket } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
+import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import { resolveNodeSettings } from '../options.js';
 import type { EmulatedNodeControl } from './emulated-control.js';

@@ -10,7 +10,6 @@ import { watch } from '../../../../clients/typescript/src/watch.js';
 import { enumToString } from '../../../api/messages/enums.js';
 import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
 import { type Content, createContent, pickAttributes } from '../../../core/protocol/content.js';
-import { originOf } from '../../../core/protocol/epoch.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
   type DropReason,
@@ -46,6 +45,7 @@ import {
 } from '../../../gen/peerster/v1/node.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
+import { originOf } from '../../../text/origin.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
 
 /**

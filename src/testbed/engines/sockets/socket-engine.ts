@@ -12,7 +12,6 @@ import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
-import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { createClusterKeyFile } from '../../../node/cluster-key-file.js';
 import type { NodeControl, PeerChange } from '../../../node/control/node-control.js';
@@ -26,6 +25,7 @@ import {
   isSelfOrganizing,
   type NetworkMembership,
 } from '../../scenario/membership.js';
+import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';

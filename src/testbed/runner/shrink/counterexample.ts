@@ -7,9 +7,9 @@
 
 import type { Node } from '../../../core/node.js';
 import { textOf } from '../../../core/protocol/content.js';
-import { formatOrigin } from '../../../core/protocol/epoch.js';
 import { isRumor, isStatusPacket, type Rumor, type StatusPacket, statusOf } from '../../../core/protocol/packet.js';
 import { formatCount } from '../../../text/format.js';
+import { formatOrigin } from '../../../text/origin.js';
 import { decode } from '../../../wire/codec.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { describeDatagram } from '../../../wire/explain-text.js';

@@ -6,7 +6,6 @@
 
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
-import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type Settings, settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
@@ -19,6 +18,7 @@ import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fau
 import { createMatcher, describeLinks } from '../faults/link-selector.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
+import { validateTestbedNodeName } from '../node-name.js';
 import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
 import {

@@ -5,11 +5,11 @@
 // impossible at their time, for example restarting a node that is running.
 
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type ActiveFault, ActiveFaults } from '../faults/active-faults.js';
+import { validateTestbedNodeName } from '../node-name.js';
 import { hasPercentages, isGlob, matchesGlob, type NodePatterns, resolvePercentages } from '../node-patterns.js';
 import type { NodeState } from '../scenario-node.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';

@@ -10,9 +10,9 @@ import {
   resolvePageSize,
 } from '../../../api/messages/pages.js';
 import { type Content, toPublicContent } from '../../../core/protocol/content.js';
-import { splitOrigin } from '../../../core/protocol/epoch.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { readEntry } from '../../../node/log-reader.js';
+import { splitOrigin } from '../../../text/origin.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkReport } from '../../recording/network-report.js';

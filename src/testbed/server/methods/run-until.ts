@@ -5,11 +5,11 @@ import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { scheduleBeforeDeadline } from '../../../api/call-context.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { stringToEnum } from '../../../api/messages/enums.js';
-import { formatOrigin, originOf, splitOrigin, validateEpoch } from '../../../core/protocol/epoch.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
+import { formatOrigin, originOf, splitOrigin, validateEpoch } from '../../../text/origin.js';
 import {
   type DeliveryObstacle,
   DeliveryObstacleFinder,

@@ -2,7 +2,7 @@
 
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { readAll } from '../../../../clients/typescript/src/values.js';
-import { toNetworkTime } from '../../../core/protocol/virtual-epoch.js';
+import { toNetworkTime } from '../../../text/network-time.js';
 import type { Api } from '../../api/api.js';
 import type { NetworkModel } from './network-model.js';
 

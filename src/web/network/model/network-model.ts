@@ -6,7 +6,6 @@
 
 import { batch, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
-import { originOf } from '../../../core/protocol/epoch.js';
 import {
   NodeChange as ApiChange,
   NodeState as ApiState,
@@ -16,6 +15,7 @@ import {
   type Network,
   type NetworkEvent,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import { originOf } from '../../../text/origin.js';
 import {
   ChangeHistory,
   linkKey,

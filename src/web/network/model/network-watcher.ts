@@ -9,13 +9,14 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import { readAll } from '../../../../clients/typescript/src/values.js';
-import { nodeNameOf, originOf, splitOrigin } from '../../../core/protocol/epoch.js';
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type {
   Fault,
   GetNetworkResponse,
   NetworkEvent,
   WatchNetworkResponse,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import { originOf, splitOrigin } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
 import {
   type Api,

@@ -2,8 +2,9 @@
 // events the UI did not see, the data comes from ListRumors and GetRumor.
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
-import { nodeNameOf, originOf } from '../../../core/protocol/epoch.js';
+import { nodeNameOf } from '../../../core/protocol/epoch.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
+import { originOf } from '../../../text/origin.js';
 import { formatPayload } from '../../../text/payload.js';
 import type { NodeLifecycleState, NodeTable } from './changes.js';
 

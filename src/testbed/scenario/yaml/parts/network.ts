@@ -2,12 +2,12 @@
 // and the JSON Schema are generated from these definitions. The top-level keys are at the end of this file, after the
 // nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
-import { validateTestbedNodeName } from '../../../../core/protocol/node-name.js';
 import { type AttachedNode, mapCredentialPaths } from '../../attached-node.js';
 import { catchError } from '../../catch-error.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
 import { findClusterConfigConflict, resolveClusterConfig } from '../../membership.js';
+import { validateTestbedNodeName } from '../../node-name.js';
 import { withDefaultCourseCommands } from '../../programs/commands.js';
 import {
   DEFAULT_PROGRAM,
