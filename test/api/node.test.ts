@@ -41,7 +41,7 @@ test('GetNode returns every setting with its unit', async () => {
   const { client } = await startTestServer();
   const { settings = [] } = (await client.getNode({})).node ?? {};
   expect(settings.map(({ name }) => name)).toEqual(SETTING_NAMES);
-  expect(settings.find(({ name }) => name === 'coin')).toEqual({ name: 'coin', value: 0.5, unit: 'probability' });
+  expect(settings.find(({ name }) => name === 'coin')).toEqual({ name: 'coin', value: 0.5, unit: 'fraction' });
   expect(settings.every(({ unit }) => unit !== '')).toBe(true);
 });
 

@@ -282,7 +282,6 @@ describe('DurabilityGate', () => {
     const { gate, sent } = openGate(log);
     const [first, second, third] = [1, 2, 3].map((id) => rumor('Me', id, 'x')) as [Packet, Packet, Packet];
     for (const packet of [first, second]) {
-      log.append(ENTRY);
       gate.onAppended(ENTRY);
       gate.send(packet, peer(1));
     }

@@ -4,7 +4,7 @@ import type { Connections, Context, Peer } from '../protocol/context.js';
 import type { Settings } from '../protocol/settings.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
 import type { LocalVersionVector } from '../rumors/version-vector.js';
-import { type StallDetector } from './stall-detector.js';
+import type { StallDetector } from './stall-detector.js';
 
 /** The components of a node that dissemination strategies and other services depend on. */
 export interface NodeComponents {

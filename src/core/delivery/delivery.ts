@@ -314,7 +314,7 @@ export class Delivery {
   /**
    * Handles an unvalidated peer to which the amplification limit allows no rumor to be sent yet. Clears the send queue
    * and sends small Statuses, because each reply from the peer raises the limit. A peer that supports extensions
-   * receives an address challenge instead (see `Node.checkAddress`).
+   * receives an address challenge instead (see `challengeIfUnvalidated`).
    */
   private defer(session: Session): void {
     const shorter = (a: Transfer, b: Transfer): Transfer => (b.origin.name.length < a.origin.name.length ? b : a);

@@ -401,8 +401,8 @@ export interface StatusPacket {
     | boolean
     | undefined;
   /**
-   * A nonzero number that the receiver should echo in `response` to prove that it receives packets at its address. This
-   * field is a Peerster extension.
+   * A nonzero number that the receiver should echo in `response` to prove that it receives packets at its address. The
+   * value 1 is reserved for polls, which request a Status and validate nothing. This field is a Peerster extension.
    */
   challenge?:
     | number

@@ -1,6 +1,7 @@
 // Tests how the state of an external node is inferred from its traffic.
 
 import { describe, expect, test } from 'vitest';
+import { createContent } from '../../../../src/core/protocol/content.js';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
 import {
   ALL_ORIGINS,
@@ -208,7 +209,9 @@ describe('TrafficInference', () => {
       wire.events.filter(({ kind }) => kind === 'client'),
       wire.events.filter(({ kind }) => kind === 'private'),
     ];
-    expect(submitted).toEqual([1, 2].map(() => ({ kind: 'client', text: 'psst', destination: 'bob' })));
+    expect(submitted).toEqual(
+      [1, 2].map(() => ({ kind: 'client', content: createContent('psst'), destination: 'bob' })),
+    );
     expect(received.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
   });
 

@@ -77,11 +77,11 @@ function isNull(node: Node): boolean {
 }
 
 /** The error message for the removed `signatures` setting. */
-export const SIGNATURES_REMOVED =
+export const SIGNATURES_KEY_REMOVED =
   'message signatures have been removed; set "encrypted: true" on the network instead, which is equivalent to -cluster-key';
 
 export function unknownKeyMessage(name: string, names: readonly string[], title: string): string {
-  if (name === 'signatures') return SIGNATURES_REMOVED;
+  if (name === 'signatures') return SIGNATURES_KEY_REMOVED;
   const near = suggestSpelling(name, names);
   return `unknown key "${abbreviate(name)}" in ${title}; ${near === undefined ? `valid keys: ${names.join(', ')}` : `did you mean "${near}"?`}`;
 }
