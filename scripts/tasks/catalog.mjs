@@ -39,10 +39,10 @@ const CHECKS = {
   },
   'real-clusters': {
     summary:
-      'Checks failure detection, key rotation and idle traffic with 12 real processes, and a chain of five hosts.',
+      'Checks failure detection, key rotation, congestion control, idle traffic and a chain of hosts with real processes.',
     duration: '5 minutes',
     requires: 'Linux with user namespaces, iproute2',
-    usage: '[--runs=1] [failure] [rotation] [idle] [chain]',
+    usage: '[--runs=1] [failure] [rotation] [burst] [joiner] [idle] [chain]',
     script: 'scripts/verify/real-clusters/main.mjs',
   },
   engines: {
@@ -170,6 +170,11 @@ const FIGURES = {
     summary: 'Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.',
     duration: 'minutes',
     script: 'studies/measure.mjs studies/theory/main.ts',
+  },
+  congestion: {
+    summary: 'Measures bulk transfers on emulated bottlenecks, and updates docs/studies/congestion.md.',
+    duration: '1 minute',
+    script: 'studies/measure.mjs studies/congestion/main.ts',
   },
   serf: {
     summary: 'Compares failure detection, idle traffic and memory use with Serf, and updates docs/studies/serf.md.',

@@ -10,7 +10,7 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 
-import { ReplicaTracker } from './delivery/replica-tracker.js';
+import type { ReplicaTracker } from './delivery/replica-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
@@ -24,7 +24,8 @@ import { type NodeOptions, NodeRuntime } from './node/runtime.js';
 import { challengeIfUnvalidated } from './node/status-responder.js';
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
-import { type PeerInfo, Peers } from './peers/peers.js';
+import type { Peers } from './peers/peers.js';
+import { type PeerInfo } from './peers/peers.js';
 import { type Content, createContent } from './protocol/content.js';
 import type { Context, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
@@ -42,7 +43,7 @@ import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import type { MessageLog } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
-import { RumorStore } from './rumors/rumor-store.js';
+import type { RumorStore } from './rumors/rumor-store.js';
 import { RouteDiscovery } from './unicast/route-discovery.js';
 import type { RoutingTable } from './unicast/routing-table.js';
 
@@ -139,10 +140,13 @@ export class Node {
     switch (packet.kind) {
       case 'rumor':
       case 'routeRumor':
-        return broadcast.isDeciding(packet, from) ? 'busy' : broadcast.receiver.receive(packet, from);
+        return broadcast.isDeciding(packet.origin, from) ? 'busy' : broadcast.receiver.receive(packet, from);
       case 'tree':
         parts.stalls?.onReport(packet, from);
         return broadcast.strategy.onTreeStatus?.(packet, from);
+      case 'checkpoint':
+      case 'checkpointReport':
+        return broadcast.receiveCheckpoint(packet, from);
       case 'strategyMessage':
         return broadcast.dissemination?.onStrategyMessage?.(packet, from) || packet.greeting ? undefined : 'wrong-mode';
       case 'simple':

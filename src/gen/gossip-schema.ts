@@ -21,6 +21,8 @@ export const GOSSIP_SCHEMA = {
     24: ['route_ack', 'RouteAck'],
     25: ['handshake', 'Handshake'],
     26: ['members', 'MemberUpdate'],
+    27: ['checkpoint', 'Checkpoint'],
+    28: ['checkpoint_report', 'Checkpoint'],
     30: ['fragment', 'Fragment'],
     31: ['path_probe', 'PathProbe'],
   },
@@ -231,5 +233,19 @@ export const GOSSIP_SCHEMA = {
   PathProbe: {
     1: ['id', 'uint32'],
     2: ['padding', 'bytes'],
+  },
+  Checkpoint: {
+    1: ['number', 'uint53'],
+    2: ['entries', 'CheckpointEntry'],
+  },
+  CheckpointEntry: {
+    1: ['origin', 'text'],
+    2: ['next_id', 'uint32'],
+    3: ['ranges', 'IdRange'],
+    4: ['refused', 'bool'],
+  },
+  IdRange: {
+    1: ['from', 'uint32'],
+    2: ['to', 'uint32'],
   },
 } as const;

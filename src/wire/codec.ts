@@ -37,6 +37,8 @@ import { CLUSTER_MARKER, encryptedKindOf, PLAIN_FORMAT, packetOffset, readCluste
 import { type Fragment, isValidFragment } from './fragments.js';
 import { readMemberUpdate, writeMemberUpdate } from './member-message.js';
 import {
+  CHECKPOINT_FORMAT,
+  CHECKPOINT_REPORT_FORMAT,
   DATA_REPLY_FORMAT,
   DATA_REQUEST_FORMAT,
   FRAGMENT_FORMAT,
@@ -104,6 +106,8 @@ export const PACKET_FIELD_NUMBERS = {
   routeAck: 24,
   handshake: 25,
   members: 26,
+  checkpoint: 27,
+  checkpointReport: 28,
   fragment: 30,
   pathProbe: 31,
 } as const satisfies Record<MessageKind, number>;
@@ -197,6 +201,10 @@ function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
       return readTreeStatus(reader);
     case PACKET_FIELD_NUMBERS.strategyMessage:
       return STRATEGY_MESSAGE_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.checkpoint:
+      return CHECKPOINT_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.checkpointReport:
+      return CHECKPOINT_REPORT_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.keepalive:
       return KEEPALIVE_FORMAT.read(reader);
     case PACKET_FIELD_NUMBERS.handshake:
@@ -267,6 +275,9 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
       return writeTreeStatus(packet, target, offset);
     case 'strategyMessage':
       return STRATEGY_MESSAGE_FORMAT.write(packet, target, offset);
+    case 'checkpoint':
+    case 'checkpointReport':
+      return CHECKPOINT_FORMAT.write(packet, target, offset);
     case 'keepalive':
       return KEEPALIVE_FORMAT.write(packet, target, offset);
     case 'handshake':

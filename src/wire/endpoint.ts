@@ -12,7 +12,14 @@ import type { Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
-import { Capability, isRumor, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
+import {
+  Capability,
+  type Checkpoint,
+  isRumor,
+  type Packet,
+  type Rumor,
+  type TreeStatus,
+} from '../core/protocol/packet.js';
 import { checkClusterHeader, withClusterHeader, withoutClusterHeader } from './cluster-header.js';
 import {
   type Bundle,
@@ -201,7 +208,8 @@ interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
 
 /**
  * Collects the outgoing packets of one event-loop iteration. On flush, packets that cannot be bundled are sent first,
- * in their original order, followed by the bundles for each peer.
+ * in their original order, followed by the bundles for each peer. Keepalives and acknowledgments therefore precede bulk
+ * data. A checkpoint stays behind the rumors that were queued before it.
  */
 export class BundlingQueue {
   private queued: { readonly packet: Packet; readonly to: Peer }[] = [];
@@ -217,17 +225,23 @@ export class BundlingQueue {
     const { queued } = this;
     if (queued.length === 0) return;
     this.queued = [];
-    let batches: Map<Peer, PeerBatch> | undefined;
+    let batches: Map<Peer, PeerBatch[]> | undefined;
     for (const { packet, to } of queued) {
-      if (packet.kind === 'tree' || (isRumor(packet) && node.peers.hasCapability(to, Capability.bundles)))
+      if (
+        packet.kind === 'tree' ||
+        packet.kind === 'checkpoint' ||
+        (isRumor(packet) && node.peers.hasCapability(to, Capability.bundles))
+      )
         addToBatch((batches ??= new Map()), packet, to);
       else send(packet, to);
     }
     if (batches === undefined) return;
     const maxBytes = node.settings.maxBundleBytes - (node.context.outbox.overheadBytes ?? 0);
-    batches.forEach((batch, to) =>
-      sendBatch(batch, this.bundleBytesFor(batch, to, maxBytes), (datagram) => send(datagram, to)),
-    );
+    for (const [to, list] of batches)
+      for (const batch of list) {
+        sendBatch(batch, this.bundleBytesFor(batch, to, maxBytes), (datagram) => send(datagram, to));
+        if (batch.checkpoint !== undefined) send(batch.checkpoint, to);
+      }
   }
 
   /** Returns the maximum size of the contents of a batch's bundles, so that no bundle needs to be fragmented. */
@@ -319,13 +333,18 @@ export interface PeerBatch {
   readonly rumors: Rumor[];
   /** Control messages for the tree strategy. Only the first may be bundled with rumors. */
   readonly trees: TreeStatus[];
+  /** The checkpoint that follows the rumors and ends the batch. */
+  checkpoint?: Checkpoint;
 }
 
-function addToBatch(batches: Map<Peer, PeerBatch>, packet: Rumor | TreeStatus, to: Peer): void {
-  let batch = batches.get(to);
-  if (batch === undefined) batches.set(to, (batch = { rumors: [], trees: [] }));
-  if (packet.kind === 'tree') batch.trees.push(packet);
-  else batch.rumors.push(packet);
+function addToBatch(batches: Map<Peer, PeerBatch[]>, packet: Rumor | TreeStatus | Checkpoint, to: Peer): void {
+  let list = batches.get(to);
+  if (list === undefined) batches.set(to, (list = [{ rumors: [], trees: [] }]));
+  if (packet.kind === 'tree') return void list[0]?.trees.push(packet);
+  if (list.at(-1)?.checkpoint !== undefined) list.push({ rumors: [], trees: [] });
+  const batch = list.at(-1) as PeerBatch;
+  if (isRumor(packet)) batch.rumors.push(packet);
+  else batch.checkpoint = packet;
 }
 
 /**

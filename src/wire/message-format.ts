@@ -4,12 +4,15 @@
 
 import { type Handshake, handshake, type Keepalive, keepalive } from '../core/protocol/link-packet.js';
 import {
+  type Checkpoint,
+  type CheckpointEntry,
   type DataBlock,
   type DataReply,
   type DataRequest,
   type Dialect,
   dataReply,
   dataRequest,
+  type IdRange,
   type PrivateMessage,
   privateMessage,
   type RouteAck,
@@ -110,6 +113,11 @@ const uint32 = (number: number): Field<number> => ({
   tags: [number * 8],
   read: (reader) => reader.uint32(),
   write: writeUintField,
+});
+const bool = (number: number): Field<boolean> => ({
+  tags: [number * 8],
+  read: (reader) => reader.uint32() !== 0,
+  write: (target, offset, tag, value) => (value ? writeUintField(target, offset, tag, 1) : offset),
 });
 const uint53 = (number: number): Field<number> => ({
   tags: [number * 8],
@@ -221,6 +229,22 @@ export const ROUTE_REQUEST_FORMAT = new MessageFormat<RouteRequest>(routeRequest
 export const ROUTE_REPLY_FORMAT = new MessageFormat<RouteReply>(routeReply(0), { id: uint32(1) });
 
 export const ROUTE_ACK_FORMAT = new MessageFormat<RouteAck>(routeAck(0, 0), { id: uint32(1), outcome: uint32(2) });
+
+const ID_RANGE = new MessageFormat<IdRange>({ from: 0, to: 0 }, { from: uint32(1), to: uint32(2) });
+
+const CHECKPOINT_ENTRY = new MessageFormat<CheckpointEntry>(
+  { origin: '', nextId: 0, ranges: [], isRefused: false },
+  { origin: name(1), nextId: uint32(2), ranges: repeated(message(3, ID_RANGE)), isRefused: bool(4) },
+);
+
+const checkpointFormat = (kind: Checkpoint['kind']): MessageFormat<Checkpoint> =>
+  new MessageFormat<Checkpoint>(
+    { kind, number: 0, entries: [] },
+    { number: uint53(1), entries: repeated(message(2, CHECKPOINT_ENTRY)) },
+  );
+
+export const CHECKPOINT_FORMAT = checkpointFormat('checkpoint');
+export const CHECKPOINT_REPORT_FORMAT = checkpointFormat('checkpointReport');
 
 export const HANDSHAKE_FORMAT = new MessageFormat<Handshake>(handshake(0, 0, 0), {
   type: omitDefault(uint32(1)),

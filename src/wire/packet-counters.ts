@@ -15,6 +15,8 @@ export const COUNTER_LABELS = {
   searchReply: 'search_reply',
   bundle: 'bundle',
   tree: 'tree',
+  checkpoint: 'checkpoint',
+  checkpointReport: 'checkpoint_report',
   strategyMessage: 'strategy_message',
   routeRequest: 'route_request',
   routeReply: 'route_reply',

@@ -78,7 +78,7 @@ describe('deterministic modules', () => {
       `{
         const { Node, Random, DEFAULT_SETTINGS, encode, decode } = peerster;
         const sent = [];
-        const outbox = { send: (packet) => sent.push(packet), wants: () => false, emit() {} };
+        const outbox = { send: (packet) => sent.push(packet), sizeOf: () => 100, wants: () => false, emit() {} };
         const peer = { host: '127.0.0.1', port: 5001 };
         const node = new Node({
           name: 'Ann', settings: DEFAULT_SETTINGS, random: new Random(1), secureRandom: 'seeded', outbox, simple: false, isSelf: () => false,

@@ -148,7 +148,7 @@ describe('expiring origins', () => {
   });
 
   test('a joiner receives the old messages of an origin that is still active', () => {
-    const old = member('Old', b, { bundleWindow: 2 }).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));
+    const old = member('Old', b).receive(c, ...[1, 2, 3, 4].map((id) => message(id, 0)));
     old.wait(2 * AGE_MS).receive(c, message(5, 2 * AGE_MS));
     const joiner = member('New', a).wait(2 * AGE_MS);
     connect(old.clear(), joiner.clear(), 5_000);

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, routeRumor, rumor, status } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
-import { ReorderBuffer } from '../../src/core/rumors/rumor-store.js';
+import { ReorderBuffer } from '../../src/core/rumors/reorder-buffer.js';
 import { entryAt } from '../support/messages.js';
 import { rumorEntry } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';

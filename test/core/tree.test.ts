@@ -200,12 +200,6 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
   });
 
-  test("a node acknowledges a burst of rumors immediately so that the sender's send window does not fill up", () => {
-    const node = treeNode(a, b);
-    node.receive(a, ...Array.from({ length: 150 }, (_, index) => rumor('Ann', index + 1, 'x')));
-    expect(sentEntries(node)).toContain('Ann 151 wanted from 1');
-  });
-
   test('a node subscribes to both of two neighbors that take turns delivering rumors first, but to only one under heavy load', () => {
     const deliverAlternately = (every: number) => {
       const node = treeNode(a, b);

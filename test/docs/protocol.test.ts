@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { INITIAL_WINDOW_BYTES } from '../../src/core/peers/congestion.js';
 import { DROP_REASONS } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -80,7 +81,7 @@ describe('docs/reference/protocol.md', () => {
       ['G7', `within ${defaults.ackTimeout / 1_000} s`],
       ['G15', `at least ${defaults.minStatusReplyInterval} ms apart`],
       ['L2', `at most ${defaults.sendWindow} rumors`],
-      ['L2', `or ${defaults.bundleWindow} if the peer has the bundles capability`],
+      ['L2', `or ${formatNumber(INITIAL_WINDOW_BYTES)} bytes`],
       [
         'L4',
         `at least ${defaults.minRetransmitTimeout} ms, and is ${defaults.initialRetransmitTimeout} ms until the first measurement`,

@@ -1,5 +1,5 @@
-// Implements `make verify CHECK=real-clusters`: checks membership and encryption with real processes and the default
-// settings. The limits are in real time, so run this check on an otherwise idle machine.
+// Implements `make verify CHECK=real-clusters`: checks membership, encryption and congestion control with real processes
+// and the default settings. The limits are in real time, so run this check on an otherwise idle machine.
 //
 //   node scripts/verify/real-clusters/main.mjs [--runs=1] [SCENARIO]...
 import { parseArgs } from 'node:util';
@@ -8,6 +8,10 @@ import { requireTools, runScenario } from './run-scenario.mjs';
 
 const ALL_DELIVERED = { 'every message is delivered': ({ deliveries, expected }) => deliveries === expected };
 const NO_FALSE_FAILURE = { 'no running member is reported as failed': ({ falseFailures }) => falseFailures === 0 };
+const USES_THE_LINK = {
+  'the transfer takes at most 1.5 times the ideal time': ({ seconds, idealSeconds }) => seconds <= 1.5 * idealSeconds,
+  'at most 1.3 times the necessary bytes are sent': ({ byteRatio }) => byteRatio <= 1.3,
+};
 
 /** The requirements of each scenario. */
 const REQUIREMENTS = {
@@ -18,6 +22,8 @@ const REQUIREMENTS = {
     'every member reports a graceful leave within 1 s': ({ leaveSeconds }) => (leaveSeconds ?? Infinity) <= 1,
   },
   rotation: { ...ALL_DELIVERED, ...NO_FALSE_FAILURE },
+  burst: USES_THE_LINK,
+  joiner: USES_THE_LINK,
   idle: { 'an idle member sends at most 800 bytes per second': ({ bytesPerSecond }) => bytesPerSecond <= 800 },
   chain: { ...NO_FALSE_FAILURE, 'every member lists all the others': ({ unknownMembers }) => unknownMembers === 0 },
 };

@@ -2,7 +2,7 @@
 //
 //   scenarios.mjs SCENARIO peerster|serf [FLAG]...    prints the scenario's figures as JSON
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countUnknownMembers, createKey, PeersterMember, startCluster, startMembers, waitFor } from './cluster.mjs';
 
@@ -15,6 +15,12 @@ const CHAIN_LENGTH = 5;
 const CHAIN_MS = 120_000;
 /** Pause between the messages of each member during a key rotation, in milliseconds. */
 const PUBLISH_INTERVAL_MS = 50;
+const BATCH_SIZE = 250;
+const MAX_TRANSFER_MS = 60_000;
+/** Size of an encoded message beyond its payload: the origin, the ID and the publication time. */
+const MESSAGE_HEADER_BYTES = 36;
+/** Size of a full frame with its Ethernet, IP, UDP and encryption headers, divided by the size of its messages. */
+const DATAGRAM_OVERHEAD = 1.05;
 
 const SCENARIOS = {
   /** Kills the only seed while every other member publishes a message, and then stops another member gracefully. */
@@ -53,6 +59,32 @@ const SCENARIOS = {
       residentMiB: meanMiB('VmRSS'),
       anonymousMiB: meanMiB('RssAnon'),
     };
+  },
+
+  /** Publishes 25 MB in messages of 8 kB across a link of 100 Mbit/s. */
+  async burst(system) {
+    useDefaultSocketBuffers();
+    const [publisher, receiver] = await startCluster(system, LOOPBACK_HOSTS.slice(0, 2));
+    const transfer = { count: 3_000, messageBytes: 8_000, megabitsPerSecond: 100 };
+    return measureTransfer(
+      transfer,
+      () => receiver,
+      () => publishAll(publisher, transfer),
+    );
+  },
+
+  /** Lets a new member fetch 40,000 messages of 100 bytes across a link of 10 Mbit/s. */
+  async joiner(system) {
+    useDefaultSocketBuffers();
+    const key = createKey();
+    const [seed] = await startMembers(system, LOOPBACK_HOSTS.slice(0, 1), { key });
+    const transfer = { count: 40_000, messageBytes: 100, megabitsPerSecond: 10 };
+    await publishAll(seed, transfer);
+    return measureTransfer(transfer, async () => {
+      const joiner = new PeersterMember(1, LOOPBACK_HOSTS[1], { key, seed: seed.address, flags: system.flags });
+      await joiner.started;
+      return joiner;
+    });
   },
 
   /** Counts the failure reports among healthy hosts that each reach only the previous and the next host. */
@@ -114,6 +146,48 @@ function countFailures(members, killed) {
 }
 
 /** Returns the traffic in this network namespace. The bytes include IP, UDP and TCP headers, but no link layer. */
+/** Makes the members that start from now on behave as if `net.core.rmem_max`, which is not per namespace, had its default. */
+function useDefaultSocketBuffers() {
+  writeFileSync(
+    '/run/default-buffers.cjs',
+    `const { prototype } = require('node:dgram').Socket;
+    const { setRecvBufferSize } = prototype;
+    prototype.setRecvBufferSize = function (bytes) { setRecvBufferSize.call(this, Math.min(bytes, 212992)); };`,
+  );
+  process.env.NODE_OPTIONS = '--require=/run/default-buffers.cjs';
+}
+
+async function publishAll(member, { count, messageBytes }) {
+  const batch = Array.from({ length: BATCH_SIZE }, () => 'x'.repeat(messageBytes));
+  for (let sent = 0; sent < count; sent += BATCH_SIZE) await member.client.sendBatch(batch);
+}
+
+/**
+ * Limits the UDP traffic on the loopback device to a rate, a queue of 64 KiB and an MTU of 1,500 bytes. Then calls
+ * `prepare`, which returns the receiving member, and measures the time from `start` until that member has all messages.
+ */
+async function measureTransfer({ count, messageBytes, megabitsPerSecond }, prepare, start) {
+  run('ip link set lo mtu 1500');
+  run('tc qdisc add dev lo root handle 1: htb');
+  run('tc class add dev lo parent 1: classid 1:1 htb rate 100gbit quantum 60000');
+  run(`tc qdisc add dev lo parent 1:1 handle 10: tbf rate ${megabitsPerSecond}mbit burst 16kb limit 64kb`);
+  run('tc filter add dev lo parent 1: protocol ip u32 match ip protocol 17 0xff flowid 1:1');
+  const receiver = await prepare();
+  const startedAt = performance.now();
+  await start?.();
+  const countReceived = async () => Math.max(0, ...Object.values(await receiver.client.versionVector()));
+  while ((await countReceived()) < count && performance.now() - startedAt < MAX_TRANSFER_MS) await sleep(20);
+  const seconds = (performance.now() - startedAt) / 1_000;
+  const statistics = execFileSync('tc', ['-s', '-j', 'qdisc', 'show', 'dev', 'lo'], { encoding: 'utf8' });
+  const { bytes, packets, drops } = JSON.parse(statistics).find(({ kind }) => kind === 'tbf');
+  const necessaryBytes = count * (messageBytes + MESSAGE_HEADER_BYTES) * DATAGRAM_OVERHEAD;
+  return {
+    idealSeconds: (8 * necessaryBytes) / (megabitsPerSecond * 1e6),
+    seconds,
+    byteRatio: (bytes * (1 + drops / packets)) / necessaryBytes,
+  };
+}
+
 function readLoopbackCounters() {
   const [, bytes, packets] = /\blo: *(\d+) +(\d+)/.exec(readFileSync('/proc/net/dev', 'utf8')) ?? [];
   return { bytes: Number(bytes), packets: Number(packets) };

@@ -48,8 +48,8 @@ export class Acknowledgments implements Timer {
 
   private tryDelay(session: Session): boolean {
     const { now, timers } = this.parts.context;
-    const { ackDelay, bundleWindow } = this.parts.settings;
-    if (ackDelay === 0 || session.unacknowledged.length * 4 >= bundleWindow || !this.isDelayAllowed(session))
+    const { ackDelay } = this.parts.settings;
+    if (ackDelay === 0 || session.unacknowledged.length >= MAX_DELAYED_RUMORS || !this.isDelayAllowed(session))
       return false;
     session.ackDueAt ??= now + ackDelay;
     if (session.ackDueAt <= now) return false;
@@ -154,3 +154,6 @@ export class Acknowledgments implements Timer {
  * only if the version vector is too large to send in full.
  */
 const RECENT_CHANGE_WINDOW_MS = 1_000;
+
+/** Number of rumors at which an acknowledgment is no longer delayed. */
+const MAX_DELAYED_RUMORS = 48;

@@ -8,10 +8,11 @@
 //
 // Invariant: a node replies to a Status with another Status only if the reply makes progress.
 
+import { INITIAL_WINDOW_BYTES } from '../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../peers/neighbor.js';
 import type { Session, Transfer } from '../peers/session.js';
 import type { Peer } from '../protocol/context.js';
-import { Capability, type Rumor, type Status, type Want } from '../protocol/packet.js';
+import { Capability, type Checkpoint, type Rumor, type Status, type Want } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
@@ -19,6 +20,7 @@ import type { NodeComponents } from './components.js';
 import { DeclinedOrigins } from './declined-origins.js';
 import { type DeliveryListener, Sender } from './sender.js';
 import { fullStatusFor, offerHistory, probeUnvalidatedPeer } from './statuses.js';
+import { StreamReceiver } from './stream-receiver.js';
 import { type Gap, MAX_FULLY_COMPARED_ORIGINS, UnlistedOrigins, VectorComparison } from './vector-comparison.js';
 
 /** Lets a dissemination strategy override the default repair actions for a Status. */
@@ -41,6 +43,7 @@ export class Delivery {
   private readonly acknowledgments: Acknowledgments;
   /** Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined;
+  private streamReceiver: StreamReceiver | undefined;
   private declined: DeclinedOrigins | undefined;
 
   constructor(
@@ -78,7 +81,7 @@ export class Delivery {
    * @returns Whether the rumor was sent now.
    */
   offer(rumor: Rumor, to: Peer, isNew = true): boolean {
-    return this.sender.offer(rumor, to, isNew);
+    return this.sender.offer(rumor, to, isNew, this.streamReceiver?.isBacklog(rumor) === true);
   }
 
   /** Offers a rumor to the first `MAX_OFFERED_PEERS` peers, so that it is replicated quickly. */
@@ -136,9 +139,37 @@ export class Delivery {
       ?.peer;
   }
 
-  /** Sends the acknowledgments of the rumors that arrived during this event-loop iteration. */
+  /** See `StreamReceiver.onCheckpoint`. */
+  onCheckpoint(checkpoint: Checkpoint, from: Peer, isReady: (origin: string) => boolean): void {
+    (this.streamReceiver ??= new StreamReceiver(this.parts)).onCheckpoint(checkpoint, from, isReady);
+  }
+
+  onCheckpointReport(report: Checkpoint, from: Peer): void {
+    this.sender.streams?.get(from)?.onReport(report);
+  }
+
+  /** See `StreamReceiver.isSupplied`. */
+  isSupplied(origin: string): boolean {
+    return this.streamReceiver?.isSupplied(origin) === true;
+  }
+
+  /**
+   * Sends a window of an origin's rumors at once, as if the peer had asked for `firstId` in a Status. No stream is used,
+   * because a stream starts at the peer's next ID.
+   */
+  sendFrom(name: string, firstId: number, to: Peer): void {
+    const origin = this.parts.rumors.find(name);
+    const session = origin && this.sender.open(to);
+    if (origin === undefined || session === undefined) return;
+    session.nextIds[origin.slot] = firstId;
+    session.enqueue(origin, false);
+    this.sender.sendMissing(session);
+  }
+
+  /** Sends the acknowledgments of the rumors that arrived during this event-loop iteration, and then the backlogs. */
   endIteration(): void {
     this.acknowledgments.endIteration();
+    this.sender.flushStreams();
   }
 
   /** Discards state that has been idle for a long time. */
@@ -149,6 +180,7 @@ export class Delivery {
   /** Discards the outstanding rumors and acknowledgments of a removed neighbor. */
   removeNeighbor({ peer, session }: Neighbor): void {
     this.declined?.removePeer(peer);
+    this.sender.closeStream(peer);
     if (session === undefined) return;
     session.unacknowledged = [];
     this.sender.close(session);
@@ -157,11 +189,13 @@ export class Delivery {
   /** Forgets which rumors of an origin were sent to a peer, because the peer could not accept them before a gap. */
   forgetSent(origin: Origin, peer: Peer): void {
     this.parts.peers.find(peer)?.session?.removeOrigin(origin);
+    this.sender.streams?.get(peer)?.remove(origin);
   }
 
   /** Discards the rumors in flight and all other state of an origin, so that its slot can be reused. */
   removeOrigin(origin: Origin): void {
     for (const session of this.sender.sessions) session.removeOrigin(origin);
+    for (const stream of this.sender.streams?.values() ?? []) stream.remove(origin);
   }
 
   /**
@@ -205,10 +239,10 @@ export class Delivery {
     const acknowledged = neighbor.session === undefined ? [] : this.takeAcknowledged(neighbor.session, comparison);
     const session = this.sender.open(peer) as Session;
     if (hasReturned || (needsSync && acknowledged.length === 0))
-      session.onReturned(this.needsCatchUp(comparison, hasReturned));
+      session.onReturned(this.needsCatchUp(comparison, peer, hasReturned));
     else if (session.state === 'silent') session.state = 'replicate';
-    this.enqueueGaps(session, comparison, policy);
-    this.reply(neighbor, session, comparison, policy);
+    const isStreaming = this.enqueueGaps(session, comparison, policy);
+    this.reply(neighbor, session, comparison, isStreaming, policy);
     return acknowledged;
   }
 
@@ -226,18 +260,21 @@ export class Delivery {
    */
   private onDeclined(origin: Origin, { peer, session }: Neighbor): void {
     const last = session?.transfers.get(origin)?.inFlight.at(-1)?.rumor;
-    session?.removeOrigin(origin);
+    const wasStreamed = (this.sender.streams?.get(peer)?.endOf(origin) ?? 0) > 0;
+    this.forgetSent(origin, peer);
     if (!this.parts.peers.isUnvalidated(peer))
       (this.declined ??= new DeclinedOrigins(this.parts.context)).add(peer, origin);
     const newest = origin.get(origin.nextId - 1);
-    if (last !== undefined && newest !== undefined && last.id < newest.id) this.sendImmediately(newest, peer);
+    if (newest !== undefined && (last === undefined ? wasStreamed : last.id < newest.id))
+      this.sendImmediately(newest, peer);
   }
 
   /**
    * Returns whether a peer is so far behind that its missing rumors must be sent at a limited rate. This does not apply
    * to a new peer while the node is under load, because that peer is probably missing only the current burst of rumors.
    */
-  private needsCatchUp({ behindCount }: VectorComparison, hasReturned: boolean): boolean {
+  private needsCatchUp({ behindCount }: VectorComparison, peer: Peer, hasReturned: boolean): boolean {
+    if (this.sender.canStream(peer)) return false;
     return behindCount > this.parts.settings.catchUpThreshold && (hasReturned || !this.isLoaded);
   }
 
@@ -254,18 +291,24 @@ export class Delivery {
   }
 
   /**
-   * Queues the origins whose rumors the peer is missing.
+   * Queues the origins whose rumors the peer is missing. Returns whether a stream is responsible for any of them.
    *
    * If the queue is full, an origin that appears in the peer's Status evicts a random origin. Listed origins have
    * priority because the peer already tracks them, whereas it may have no room for new origins.
    */
-  private enqueueGaps(session: Session, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
+  private enqueueGaps(session: Session, comparison: VectorComparison, policy: StatusPolicy | undefined): boolean {
     const { listed, behind, unlistedFrom } = comparison;
     const { peers, context } = this.parts;
     const isRestricted = this.sender.sessionCount > MAX_UNRESTRICTED_SESSIONS || peers.isUnvalidated(session.peer);
     const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
+    const isBacklog = this.sender.canStream(session.peer) && this.exceedsWindow(session, behind);
+    let isStreaming = false;
     const enqueue = ({ origin, from }: Gap): void => {
       if (policy?.isServed(origin, session.peer)) return;
+      if (isBacklog || this.sender.streams?.get(session.peer)?.endOf(origin)) {
+        isStreaming = true;
+        return this.sender.stream(session, origin, from, origin.nextId, 'repair');
+      }
       if (session.queue.length >= capacity && !session.transfers.get(origin)?.isQueued)
         session.evict(context.random.below(session.queue.length));
       session.nextIds[origin.slot] = from;
@@ -276,13 +319,34 @@ export class Delivery {
     const first = listed.length >= MIN_TRUNCATED_ENTRIES && count > 0 ? context.random.below(count) : 0;
     for (let step = 0; step < count && session.queue.length < capacity; step++)
       enqueue(behind[unlistedFrom + ((first + step) % count)] as Gap);
+    return isStreaming;
+  }
+
+  /**
+   * Returns whether the rumors that a peer is missing need a stream. A stream takes one more round trip, but lets the peer
+   * choose one of the neighbors that could send the rumors.
+   */
+  private exceedsWindow(session: Session, gaps: readonly Gap[]): boolean {
+    let room = INITIAL_WINDOW_BYTES + session.inFlightBytes;
+    for (const { origin, from } of gaps)
+      for (let id = from; id < origin.nextId; id++) {
+        const rumor = origin.getRecent(id);
+        if (rumor === undefined || (room -= this.sender.sizeOf(rumor)) < 0) return true;
+      }
+    return false;
   }
 
   /** Pushes the rumors that the peer is missing and pulls the rumors that this node is missing. */
-  private reply(neighbor: Neighbor, session: Session, comparison: VectorComparison, policy?: StatusPolicy): void {
+  private reply(
+    neighbor: Neighbor,
+    session: Session,
+    comparison: VectorComparison,
+    isStreaming: boolean,
+    policy?: StatusPolicy,
+  ): void {
     const { peer } = neighbor;
     if (session.queue.length > 0) this.sendMissing(neighbor, session);
-    const isUpToDate = session.queue.length === 0;
+    const isUpToDate = session.queue.length === 0 && !isStreaming;
     if (isUpToDate) session.state = 'replicate';
     if (comparison.ahead.length === 0) {
       if (isUpToDate && !comparison.isSampled) this.emitInSync(peer);

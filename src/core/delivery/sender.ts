@@ -6,12 +6,16 @@
 // rumors are outstanding, the first rumor in flight is retransmitted after a timeout that is based on the round-trip
 // time. After `ackTimeout`, the rumor is abandoned, and the strategy decides whether to send it to another peer.
 //
+// A Peerster neighbor's window is `INITIAL_WINDOW_BYTES`. A backlog that exceeds this window is not queued here, but
+// is handed to a `Stream`, which has congestion control.
+//
 // Invariant: a rumor in flight is not resent to the same peer before its retransmission is due. The exceptions use
 // `sendImmediately`: rumors from custom strategies and messages that replace route rumors.
 //
 // Sessions are short-lived. Without load, a session is closed as soon as nothing is outstanding.
 
 import { append } from '../collections.js';
+import { INITIAL_WINDOW_BYTES } from '../peers/congestion.js';
 import { LoadMeter, Pacer } from '../peers/meters.js';
 import { Session, type Transfer } from '../peers/session.js';
 import { Capability, type Rumor } from '../protocol/packet.js';
@@ -20,11 +24,14 @@ import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import { endOfSendableRange, probeUnvalidatedPeer } from './statuses.js';
+import { type BacklogCause, Stream, type StreamListener } from './stream.js';
 
 /** The callbacks through which the delivery layer consults the dissemination strategy. */
 export interface DeliveryListener {
   /** Called when a peer has not acknowledged a rumor within `ackTimeout`. */
   onTimeout?(rumor: Rumor, peer: Peer): void;
+  /** Called when a peer has received the backlog of a stream, which ended with `rumor`. */
+  onStreamed?(rumor: Rumor, peer: Peer): void;
   /**
    * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
    * retransmission timeout, like `max_ack_delay` in RFC 9002.
@@ -38,7 +45,7 @@ export interface DeliveryListener {
  * Each peer has a bounded send window. Separate rate limits apply to catch-up traffic and to rumors that a peer is
  * known to have already.
  */
-export class Sender implements Timer {
+export class Sender implements Timer, StreamListener {
   /** Number of open sessions. */
   sessionCount = 0;
   /** The sessions in the order of opening. Closed sessions are removed in bulk, because a hub has thousands. */
@@ -46,6 +53,8 @@ export class Sender implements Timer {
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount = 0;
   readonly load = new LoadMeter();
+  /** The streams by peer, or undefined if this node has never had a backlog. */
+  streams: Map<Peer, Stream> | undefined;
   private catchUpPacer: Pacer | undefined;
   private redundantPacer: Pacer | undefined;
 
@@ -114,10 +123,47 @@ export class Sender implements Timer {
     } else if (this.sessionCount * 2 <= this.opened.length) this.opened = this.opened.filter(isOpen);
   }
 
+  // Streams.
+
+  /** Returns whether a peer can receive a backlog as a stream. */
+  canStream(peer: Peer): boolean {
+    return this.parts.peers.hasCapability(peer, Capability.streams) && !this.parts.peers.isUnvalidated(peer);
+  }
+
+  /** Hands an origin's rumors from `from` up to `to` to the peer's stream, which is opened if necessary. */
+  stream(session: Session, origin: Origin, from: number, to: number, cause: BacklogCause): void {
+    const { peer } = session;
+    let stream = this.streams?.get(peer);
+    if (stream === undefined) {
+      const firstNumber = Math.floor(this.parts.context.now) % MAX_FIRST_CHECKPOINT;
+      (this.streams ??= new Map()).set(peer, (stream = new Stream(this.parts, peer, this, firstNumber)));
+    }
+    session.dequeue(origin);
+    stream.add(origin, from, to, cause);
+  }
+
+  flushStreams(): void {
+    for (const [peer, stream] of this.streams ?? []) if (!stream.flush()) this.closeStream(peer);
+  }
+
+  closeStream(peer: Peer): void {
+    const stream = this.streams?.get(peer);
+    if (stream !== undefined) this.parts.context.timers.disarm(stream);
+    this.streams?.delete(peer);
+  }
+
+  onCompleted(rumor: Rumor, peer: Peer): void {
+    this.listener.onStreamed?.(rumor, peer);
+  }
+
+  onRetransmitted(): void {
+    this.retransmissionCount++;
+  }
+
   // Sending rumors.
 
-  /** See `Delivery.offer`. */
-  offer(rumor: Rumor, to: Peer, isNew: boolean): boolean {
+  /** See `Delivery.offer`. `isBacklog` means that a stream has delivered the rumor to this node. */
+  offer(rumor: Rumor, to: Peer, isNew: boolean, isBacklog: boolean): boolean {
     const { context, rumors, settings } = this.parts;
     const origin = rumors.find(rumor.origin);
     const session = origin && this.open(to);
@@ -126,10 +172,16 @@ export class Sender implements Timer {
     const transfer = session.transfers.get(origin);
     if (transfer !== undefined && transfer.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
     if ((nextId > rumor.id || (!isNew && this.isKnownToHave(to, rumor))) && !this.allowsRedundant()) return false;
-    if (!(isNew ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
+    const stream = this.streams?.get(to);
+    if (rumor.id >= nextId && rumor.id < (stream?.endOf(origin) ?? 0)) return false;
+    const isBehindBacklog =
+      rumor.id >= nextId && (isBacklog ? this.canStream(to) : stream?.hasBacklog(origin) === true);
+    if (isBehindBacklog || !(isNew ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
       // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
       // timeout. The peer's next Status will reveal what it is missing.
-      if (nextId <= rumor.id && session.state !== 'silent') session.enqueue(origin, true);
+      if (nextId > rumor.id || (session.state === 'silent' && !isBehindBacklog)) return false;
+      if (!this.canStream(to)) session.enqueue(origin, true);
+      else if (isNew) this.stream(session, origin, nextId, rumor.id + 1, isBacklog ? 'relay' : 'push');
       return false;
     }
     const isSent = isNew ? this.monger(session, origin, rumor) : this.send(session, origin, rumor);
@@ -167,7 +219,7 @@ export class Sender implements Timer {
   private send(session: Session, origin: Origin, rumor: Rumor): boolean {
     const { now, outbox } = this.parts.context;
     if (!outbox.send(rumor, session.peer)) return false;
-    const sentBefore = session.onSent(origin, rumor, now);
+    const sentBefore = session.onSent(origin, rumor, this.sizeOf(rumor), now);
     const isFirst = sentBefore === Number.NEGATIVE_INFINITY;
     session.rtt.onSent(origin, rumor.id, now, isFirst, this.parts.settings.ackTimeout);
     if (isFirst) return true;
@@ -189,8 +241,7 @@ export class Sender implements Timer {
       const nextId = session.nextIdOf(transfer.origin);
       if (nextId >= transfer.origin.nextId) return false;
       const mayWait = position >= MIN_SCANNED_ORIGINS && transfer.inFlight.length === 0;
-      if (mayWait && (session.isWaitingForPacer || session.inFlightCount >= this.urgentWindowOf(session, nextId)))
-        return true;
+      if (mayWait && (session.isWaitingForPacer || !this.hasUrgentSpace(session, nextId))) return true;
       return this.sendMissingOf(session, transfer, nextId);
     });
     if (session.isWaitingForPacer && ++session.pauseCount % PAUSES_PER_ORIGIN === 0)
@@ -225,8 +276,13 @@ export class Sender implements Timer {
 
   // Flow control.
 
+  sizeOf(rumor: Rumor): number {
+    const { outbox } = this.parts.context;
+    return outbox.sizeOf(rumor) - (outbox.overheadBytes ?? 0);
+  }
+
   private hasWindowSpace(session: Session): boolean {
-    return session.inFlightCount < this.windowOf(session);
+    return this.windowUsage(session) < 1;
   }
 
   /**
@@ -237,9 +293,12 @@ export class Sender implements Timer {
     return session.inFlightCount === 0 || (this.hasWindowSpace(session) && !this.isLoaded);
   }
 
-  private windowOf(session: Session): number {
+  /** Returns the fraction of the send window that is in use. Peers without bundles have a window in rumors. */
+  private windowUsage({ peer, inFlightBytes, inFlightCount }: Session): number {
     const { settings, peers } = this.parts;
-    return peers.hasCapability(session.peer, Capability.bundles) ? settings.bundleWindow : settings.sendWindow;
+    return peers.hasCapability(peer, Capability.bundles)
+      ? inFlightBytes / INITIAL_WINDOW_BYTES
+      : inFlightCount / settings.sendWindow;
   }
 
   /**
@@ -249,15 +308,15 @@ export class Sender implements Timer {
   private fillsGap(session: Session, { origin, inFlight }: Transfer, id: number): boolean {
     const nextId = session.nextIdOf(origin);
     const isGap = id === nextId || id < (inFlight.at(-1)?.rumor.id ?? 0);
-    return isGap && session.inFlightCount < this.urgentWindowOf(session, nextId);
+    return isGap && this.hasUrgentSpace(session, nextId);
   }
 
   /**
-   * Returns the larger send window that applies to rumors that fill a gap. A quarter of this window is reserved for
+   * Returns whether the larger window for rumors that fill a gap has space. A quarter of this window is reserved for
    * origins that the peer already has, because the peer may reject new origins if its origin table is full.
    */
-  private urgentWindowOf(session: Session, nextId: number): number {
-    return (nextId > 1 ? 2 : 1.5) * this.windowOf(session);
+  private hasUrgentSpace(session: Session, nextId: number): boolean {
+    return this.windowUsage(session) < (nextId > 1 ? 2 : 1.5);
   }
 
   /**
@@ -383,7 +442,8 @@ export class Sender implements Timer {
     session.probeCount++;
     for (const { origin, inFlight } of session.transfers.values()) {
       const [first] = inFlight;
-      if (first === undefined) continue;
+      // A stream finds out by itself whether the rumors before its backlog have arrived.
+      if (first === undefined || this.streams?.get(session.peer)?.endOf(origin)) continue;
       if (first.sentAt < now) this.monger(session, origin, first.rumor);
       return;
     }
@@ -423,6 +483,9 @@ export class Sender implements Timer {
     return Math.min(expiresAt, this.probeAt(session), session.isWaitingForPacer ? this.catchUp.readyAt : expiresAt);
   }
 }
+
+/** Bound on the number of a stream's first checkpoint, which keeps the numbers short on the wire. */
+const MAX_FIRST_CHECKPOINT = 2 ** 20;
 
 function isOpen(session: Session): boolean {
   return !session.isClosed;

@@ -64,6 +64,16 @@ export function offerHistory(parts: NodeComponents, origins: readonly Origin[], 
   context.outbox.send(historyPacket('offer', ranges, vector.capabilities), peer);
 }
 
+/** Asks a peer for the rumors of these origins from their first lost IDs on (H2). */
+export function queryLostRumors({ context, vector }: NodeComponents, origins: readonly Origin[], peer: Peer): void {
+  const ranges = origins.map(({ name, lostRange, nextId }): HistoryRange => {
+    const firstId = lostRange?.from ?? nextId;
+    return { origin: name, firstId, nextId: firstId, publishedAt: undefined };
+  });
+  for (let at = 0; at < ranges.length; at += MAX_HISTORY_RANGES)
+    context.outbox.send(historyPacket('query', ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities), peer);
+}
+
 /**
  * Sends the version vector to a peer, which replies with the rumors that this node is missing. If the peer's
  * capabilities are unknown, the Status also asks for them.

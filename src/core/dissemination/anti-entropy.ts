@@ -8,7 +8,7 @@
 // left. A large version vector is compared by fingerprints instead (reconciliation.ts).
 
 import type { NodeComponents } from '../delivery/components.js';
-import { fullStatusFor } from '../delivery/statuses.js';
+import { fullStatusFor, queryLostRumors } from '../delivery/statuses.js';
 import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
 import { Capability } from '../protocol/packet.js';
@@ -73,6 +73,8 @@ export class AntiEntropy implements Timer {
     else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
     if (!supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.queryIfStatusesAreLost(peer);
     if (lost.length === 0) return;
+    // A stream would skip the lost rumors, because their IDs are below this node's next ID. A query is served directly.
+    if (peers.hasCapability(peer, Capability.history)) return queryLostRumors(this.parts, lost, peer);
     const request = supportsPartial
       ? vector.withEntries(lost.map(({ want }) => want))
       : fullStatusFor(this.parts, peer, lost);

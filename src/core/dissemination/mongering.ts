@@ -73,6 +73,10 @@ export class Mongering implements Dissemination {
     for (const rumor of this.delivery.onRouteRumorAck(origin, from)) this.flipCoin(rumor, from);
   }
 
+  onStreamed(rumor: Rumor, peer: Peer): void {
+    this.flipCoin(rumor, peer);
+  }
+
   onTimeout(rumor: Rumor, peer: Peer): void {
     this.flipCoin(rumor, peer, this.options.isPersistent);
   }

@@ -183,17 +183,19 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** Sends a rumor. A neighbor that has stated no preference is also told its distance from the origin. */
   private pushEagerly(rumor: Rumor, origin: Origin, link: TreeLink): void {
-    this.delivery.offer(rumor, link.peer);
-    if (link.subscriptions[origin.slot] === undefined) this.announcements.addUrgent(link, origin.name);
-    else this.announcements.piggyback(link);
+    const isSent = this.delivery.offer(rumor, link.peer);
+    if (link.subscriptions[origin.slot] !== undefined) this.announcements.piggyback(link);
+    else if (isSent) this.announcements.addUrgent(link, origin.name);
+    else this.pushLazily(origin, link);
   }
 
   /**
    * Announces a rumor without sending it. The announcement is normally batched. It is sent immediately if the neighbor
-   * has stated no preference, because this node may be its only source.
+   * has stated no preference, because this node may be its only source, but not for every rumor of a backlog.
    */
   private pushLazily(origin: Origin, link: TreeLink): void {
-    if (link.subscriptions[origin.slot] === undefined) this.announcements.addUrgent(link, origin.name);
+    if (link.subscriptions[origin.slot] === undefined && !this.delivery.isSupplied(origin.name))
+      this.announcements.addUrgent(link, origin.name);
     else this.announcements.add(link, origin.name, false);
   }
 
@@ -288,6 +290,8 @@ export class Tree implements Dissemination, StatusPolicy {
    * could have delivered rumor `id`.
    */
   private considerParent(origin: Origin, id: number, peer: Peer, at: number): void {
+    // A trial would duplicate the backlog that a stream is delivering.
+    if (this.delivery.isSupplied(origin.name)) return;
     const branch = this.branchOf(origin);
     this.announceTrial(origin.name, branch.compare(id, peer, at));
     const link = branch.addExtra(peer, this.extraParents) ? this.linkTo(peer) : undefined;
@@ -328,6 +332,10 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onTimeout(rumor: Rumor, peer: Peer): void {
+    this.continueMongering(rumor, peer);
+  }
+
+  onStreamed(rumor: Rumor, peer: Peer): void {
     this.continueMongering(rumor, peer);
   }
 
@@ -402,7 +410,9 @@ export class Tree implements Dissemination, StatusPolicy {
 
   private get missing(): MissingRumors {
     const { context, rumors } = this.parts;
-    return (this.missingRumors ??= new MissingRumors(context, rumors, (origin, holder) => this.graft(origin, holder)));
+    return (this.missingRumors ??= new MissingRumors(context, rumors, this.delivery, (origin, holder) =>
+      this.graft(origin, holder),
+    ));
   }
 
   private get mongering(): Mongering {

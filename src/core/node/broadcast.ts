@@ -13,11 +13,11 @@ import { Reconciliation } from '../dissemination/reconciliation.js';
 import type { PublishedRequest } from '../mode.js';
 import type { Neighbor } from '../peers/neighbor.js';
 import type { Content } from '../protocol/content.js';
-import type { GapReason } from '../protocol/events.js';
+import type { DropReason, GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
-  type Rumor,
+  type Checkpoint,
   type StatusContent,
   type StatusPacket,
   statusOf,
@@ -30,7 +30,7 @@ import { type MemberGraph, RouteRumorTimer } from '../unicast/routing-table.js';
 import { History } from './history.js';
 import { Join } from './join.js';
 import { RumorReceiver } from './rumor-receiver.js';
-import { respondToStatus } from './status-responder.js';
+import { challengeIfUnvalidated, respondToStatus } from './status-responder.js';
 
 /** Rumors, acknowledgments and anti-entropy at one node. Only `Node` should call the methods that change state. */
 export class Broadcast {
@@ -91,9 +91,23 @@ export class Broadcast {
 
   // Receiving.
 
-  /** Returns whether a rumor must be ignored because this joining node has yet to decide which rumors it wants. */
-  isDeciding({ origin }: Rumor, from: Peer): boolean {
+  /** Returns whether this joining node ignores an origin's rumors until it has decided which of them it wants. */
+  isDeciding(origin: string, from: Peer): boolean {
     return this.join !== undefined && (this.join.holdsRumorsFrom(from) || this.history.isDeclining(origin));
+  }
+
+  /** Processes a stream's checkpoint or the report for one. Returns the reason if the packet is dropped. */
+  receiveCheckpoint(packet: Checkpoint, from: Peer): DropReason | void {
+    const { peers, rumors, settings } = this.parts;
+    if (!settings.extensions) return 'unknown-kind';
+    if (packet.kind === 'checkpointReport') return this.dissemination?.delivery.onCheckpointReport(packet, from);
+    peers.addCapability(from, Capability.bundles | Capability.streams);
+    if (peers.isUnvalidated(from)) {
+      challengeIfUnvalidated(this.parts, from);
+      return 'unsolicited';
+    }
+    const isDiskReady = rumors.log.durable?.isBacklogFull !== true;
+    this.delivery.onCheckpoint(packet, from, (origin) => isDiskReady && !this.isDeciding(origin, from));
   }
 
   receiveStatus(received: StatusPacket, from: Peer): void {

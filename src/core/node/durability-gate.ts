@@ -85,6 +85,8 @@ function revealsOwnData(packet: Packet, own: string): boolean {
     case 'simple':
       return packet.originalName === nodeNameOf(own);
     case 'tree':
+    case 'checkpoint':
+    case 'checkpointReport':
       return packet.entries.some(({ origin }) => origin === own);
     case 'strategyMessage':
       return true; // A strategy message is opaque, so assume that it may refer to any ID.

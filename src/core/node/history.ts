@@ -153,7 +153,7 @@ export class History implements Timer {
     const ranges = requests.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
     this.send('offer', ranges, from);
     for (const [index, { origin, firstId }] of requests.entries())
-      if (covers(ranges[index] as HistoryRange, firstId)) this.sendFrom(origin, firstId, from);
+      if (covers(ranges[index] as HistoryRange, firstId)) this.node.delivery.sendFrom(origin, firstId, from);
   }
 
   private onFetch({ origin: name, firstId: wantedId }: HistoryRange, from: Peer): void {
@@ -163,12 +163,7 @@ export class History implements Timer {
     const firstId = Math.max(wantedId, range.firstId);
     if (origin === undefined || firstId >= range.nextId) return;
     this.node.delivery.forgetSent(origin, from);
-    this.sendFrom(name, firstId, from);
-  }
-
-  /** Starts sending an origin's rumors, as if the peer had asked for `firstId` in a Status. */
-  private sendFrom(origin: string, firstId: number, to: Peer): void {
-    this.node.delivery.onStatus(this.parts.vector.withEntry(want(origin, firstId)), to);
+    this.node.delivery.sendFrom(name, firstId, from);
   }
 
   // Waiting for a missing ID.

@@ -80,8 +80,6 @@ export class TreeLink {
   dueAt: number | undefined;
   /** Time at which the previous batch was sent. */
   sentAt = 0;
-  /** Number of the neighbor's rumors that the batch acknowledges. Counted only under load. */
-  rumorCount = 0;
 
   constructor(readonly peer: Peer) {}
 }

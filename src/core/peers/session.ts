@@ -29,6 +29,8 @@ const MAX_RETAINED_ORIGINS = 64;
 /** A rumor that has been sent but not acknowledged. */
 interface InFlight {
   readonly rumor: Rumor;
+  /** Encoded size of the rumor. */
+  readonly bytes: number;
   /** Time of the last transmission. */
   sentAt: number;
 }
@@ -79,8 +81,9 @@ export class Session {
   readonly transfers = new Map<Origin, Transfer>();
   /** The send queue, which lists the origins whose rumors the peer is missing. */
   queue: Transfer[] = [];
-  /** Number of rumors in flight, summed over all origins. */
+  /** Number and size of the rumors in flight, summed over all origins. */
   inFlightCount = 0;
+  inFlightBytes = 0;
   /** Time at which `inFlightCount` last rose from zero. */
   inFlightSince = 0;
   /**
@@ -153,19 +156,21 @@ export class Session {
   }
 
   /** Records that a rumor is in flight. Returns its previous send time, or -Infinity for a first transmission. */
-  onSent(origin: Origin, rumor: Rumor, now: number): number {
+  onSent(origin: Origin, rumor: Rumor, bytes: number, now: number): number {
     const transfer = this.transferOf(origin);
     const at = transfer.indexOf(rumor.id);
     const next = transfer.inFlight[at];
-    const sent = { rumor, sentAt: now };
+    const sent = { rumor, bytes, sentAt: now };
     this.usedAt = now;
     this.unansweredSince ??= now;
     if (next?.rumor.id === rumor.id) {
+      this.inFlightBytes += bytes - next.bytes;
       transfer.inFlight[at] = sent;
       return next.sentAt;
     }
     if (next === undefined) transfer.inFlight = append(transfer.inFlight, sent);
     else transfer.inFlight.splice(at, 0, sent);
+    this.inFlightBytes += bytes;
     if (this.inFlightCount++ === 0) this.inFlightSince = now;
     if (this.inFlightCount >= BUSY_THRESHOLD) this.isBusy = true;
     return NEVER;
@@ -173,10 +178,11 @@ export class Session {
 
   /** Removes and returns the first `count` rumors in flight of an origin, because they were acknowledged or lost. */
   takeInFlight(transfer: Transfer, count = transfer.inFlight.length): Rumor[] {
-    const taken = transfer.inFlight.splice(0, count).map(({ rumor }) => rumor);
+    const taken = transfer.inFlight.splice(0, count);
     this.inFlightCount -= taken.length;
+    for (const { bytes } of taken) this.inFlightBytes -= bytes;
     this.endIfDone(transfer);
-    return taken;
+    return taken.map(({ rumor }) => rumor);
   }
 
   /**
@@ -205,6 +211,11 @@ export class Session {
     this.filterQueue(() => false);
   }
 
+  /** Removes an origin from the send queue, because a stream has taken over its backlog. */
+  dequeue(origin: Origin): void {
+    if (this.transfers.get(origin)?.isQueued) this.filterQueue((transfer) => transfer.origin !== origin);
+  }
+
   /** Removes the origin at a position from the send queue. The peer's next Status will reveal the gap again. */
   evict(position: number): void {
     const [transfer] = this.queue.splice(position, 1) as [Transfer];
@@ -216,7 +227,7 @@ export class Session {
   removeOrigin(origin: Origin): void {
     const transfer = this.transfers.get(origin);
     if (transfer?.isQueued) this.queue.splice(this.queue.indexOf(transfer), 1);
-    this.inFlightCount -= transfer?.inFlight.length ?? 0;
+    if (transfer !== undefined) this.takeInFlight(transfer);
     this.transfers.delete(origin);
     this.rtt.removeOrigin(origin);
     // Deleting instead of assigning keeps a sparse array small.

@@ -55,7 +55,7 @@ export const LIMITS = {
   /**
    * Maximum number of out-of-order rumors that a node buffers, across all origins. The oldest rumor is evicted first.
    */
-  bufferedRumors: 4_096,
+  bufferedRumors: 32_768,
   /**
    * Approximate maximum size of all buffered out-of-order rumors, in bytes. A separate limit is needed because other
    * implementations may send rumors as large as a datagram.
@@ -77,7 +77,7 @@ export const LIMITS = {
    * Maximum distance between the ID of an out-of-order rumor and the next expected ID of its origin. Rumors that are
    * further ahead are dropped.
    */
-  reorderWindow: 1_024,
+  reorderWindow: 32_768,
   /**
    * Maximum number of origins for which a node is looking for a rumor that a neighbor has discarded. Other origins wait
    * their turn.

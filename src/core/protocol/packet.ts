@@ -3,7 +3,7 @@
 // Packets are immutable, because one object may be sent to many peers and, in an emulated network, shared by many
 // nodes. Create packets with the factory functions in this file.
 
-import { type Content, createContent } from './content.js';
+import { type Content, createContent, isSameContent } from './content.js';
 import { LIMITS } from './limits.js';
 import type { LinkPacket } from './link-packet.js';
 import type { MemberUpdate } from './member.js';
@@ -14,6 +14,7 @@ export type Packet =
   | Rumor
   | StatusPacket
   | TreeStatus
+  | Checkpoint
   | StrategyMessage
   | MemberUpdate
   | PrivateMessage
@@ -232,6 +233,37 @@ export interface TreeStatus {
   readonly entries: readonly TreeEntry[];
 }
 
+/** A half-open range of rumor IDs: `from <= id < to`. */
+export interface IdRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/**
+ * A `checkpoint` follows the rumors of a stream and asks which of them are missing. A `checkpointReport` answers it
+ * with the same number and the same origins. Sent only to peers that announced `Capability.streams`.
+ */
+export interface Checkpoint {
+  readonly kind: 'checkpoint' | 'checkpointReport';
+  readonly number: number;
+  readonly entries: readonly CheckpointEntry[];
+}
+
+export interface CheckpointEntry {
+  readonly origin: string;
+  /** In a checkpoint, the ID after the last rumor that the sender offers. In a report, the receiver's next ID. */
+  readonly nextId: number;
+  /** In a checkpoint, the IDs in question. In a report, the missing IDs among them. */
+  readonly ranges: readonly IdRange[];
+  /** Whether the receiver of the checkpoint does not want the origin's rumors from its sender for now. */
+  readonly isRefused: boolean;
+}
+
+/** Limits on one checkpoint, which bound the size of its report and the work that it causes. */
+export const MAX_CHECKPOINT_ENTRIES = 128;
+export const MAX_CHECKPOINT_RANGES = 256;
+export const MAX_CHECKPOINT_IDS = 16_384;
+
 /** A message from a custom dissemination strategy to the same strategy on a peer. */
 export interface StrategyMessage {
   readonly kind: 'strategyMessage';
@@ -373,6 +405,8 @@ export const Capability = {
   history: 32,
   /** The node reassembles fragments and acknowledges path probes. */
   fragments: 64,
+  /** The node answers checkpoints. Every node that supports fragments does, so the two share a bit. */
+  streams: 64,
 } as const;
 
 /** The capabilities that do not depend on a node's strategy. Every member of a cluster has them. */
@@ -429,6 +463,11 @@ export function routeRumor(origin: string, id: number, raw?: Uint8Array, cluster
 /** Returns whether a packet is a rumor of either kind. */
 export function isRumor(packet: { readonly kind: string }): packet is Rumor {
   return packet.kind === 'rumor' || packet.kind === 'routeRumor';
+}
+
+/** Returns whether two rumors with the same origin and ID are both route rumors or have the same content. */
+export function isSameRumor({ content: one }: Rumor, { content: other }: Rumor): boolean {
+  return one === undefined || other === undefined ? one === other : isSameContent(one, other);
 }
 
 /** The parts of a message or a route rumor whose size its sender controls. */

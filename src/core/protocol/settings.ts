@@ -114,16 +114,6 @@ export const SETTING_DEFINITIONS = {
     min: 1,
     max: 1_024,
   },
-  bundleWindow: {
-    type: 'integer',
-    unit: 'rumors',
-    description:
-      'Maximum number of unacknowledged rumors in flight to a peer that supports bundles (several rumors in one datagram). ' +
-      'Higher values increase throughput on links with high latency, but can overflow the receive buffer of the peer.',
-    default: 192,
-    min: 1,
-    max: 65_536,
-  },
   maxBundleBytes: {
     type: 'size',
     description:

@@ -24,9 +24,13 @@ import {
 import { SUMMARY_RANGES } from './member.js';
 import { escapeInvisibleCharacters } from './names.js';
 import {
+  type Checkpoint,
   type HistoryMessage,
   type HistoryRange,
   isRumor,
+  MAX_CHECKPOINT_ENTRIES,
+  MAX_CHECKPOINT_IDS,
+  MAX_CHECKPOINT_RANGES,
   MAX_HISTORY_RANGES,
   MAX_RECEIPT_RANGES,
   type MessageRange,
@@ -89,6 +93,9 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';
     case 'tree':
       return packet.entries.every(({ origin }) => isValidName(origin)) ? undefined : 'bad-name';
+    case 'checkpoint':
+    case 'checkpointReport':
+      return isValidCheckpoint(packet) ? undefined : 'malformed';
     case 'strategyMessage':
       return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
@@ -130,6 +137,22 @@ function areValidMessageRanges(ranges: readonly MessageRange[]): boolean {
   return (
     ranges.length <= MAX_RECEIPT_RANGES &&
     ranges.every(({ origin, firstId, lastId }) => isValidName(origin) && firstId >= 1 && firstId <= lastId)
+  );
+}
+
+function isValidCheckpoint({ kind, entries }: Checkpoint): boolean {
+  const ranges = entries.flatMap((entry) => entry.ranges);
+  const ids = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+  // A report may have one more range per entry, and its merged ranges may cover any number of IDs.
+  const isSmall =
+    kind === 'checkpoint'
+      ? ranges.length <= MAX_CHECKPOINT_RANGES && ids <= MAX_CHECKPOINT_IDS
+      : ranges.length <= MAX_CHECKPOINT_RANGES + MAX_CHECKPOINT_ENTRIES;
+  return (
+    isSmall &&
+    entries.length <= MAX_CHECKPOINT_ENTRIES &&
+    entries.every(({ origin, nextId }) => isValidName(origin) && nextId >= 1) &&
+    ranges.every(({ from, to }) => from >= 1 && from < to)
   );
 }
 

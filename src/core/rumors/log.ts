@@ -276,12 +276,6 @@ export interface RestoredState {
  */
 export type DataLossScope = 'all' | 'own';
 
-/** A half-open range of rumor IDs: `from <= id < to`. */
-export interface IdRange {
-  readonly from: number;
-  readonly to: number;
-}
-
 /** The persisted state of an origin, apart from its messages. */
 export interface RestoredOrigin {
   readonly name: string;

@@ -14,8 +14,16 @@
 
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { type MessageRumor, type RouteRumor, type Rumor, routeRumor, type Want, want } from '../protocol/packet.js';
-import type { IdRange, MessageLog, RumorArchive } from './log.js';
+import {
+  type IdRange,
+  type MessageRumor,
+  type RouteRumor,
+  type Rumor,
+  routeRumor,
+  type Want,
+  want,
+} from '../protocol/packet.js';
+import type { MessageLog, RumorArchive } from './log.js';
 import { MessageIndex } from './message-index.js';
 
 /** The gap-free sequence of rumors from one origin, together with the route to that origin. */

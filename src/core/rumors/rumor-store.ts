@@ -12,17 +12,18 @@
 // 3. Every ID below an origin's next ID was accepted, belongs to a route rumor, or is covered by a gap in the log.
 
 import { append } from '../collections.js';
-import { type Content, isSameContent } from '../protocol/content.js';
+import { type Content } from '../protocol/content.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { limitError } from '../protocol/errors.js';
 import type { DropReason, GapReason } from '../protocol/events.js';
-import { LIMITS, type LimitName } from '../protocol/limits.js';
+import { LIMITS } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import {
   type ClusterFields,
+  type IdRange,
+  isSameRumor,
   type MessageRumor,
-  messageSize,
   type Rumor,
   routeRumor,
   rumor,
@@ -42,6 +43,7 @@ import { type EntrySummary, type LogEntry, summarize } from './log-entry.js';
 import type { MessageIndex } from './message-index.js';
 import { Origin } from './origin.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
+import { bufferedSize, ReorderBuffer } from './reorder-buffer.js';
 import { Tombstones } from './tombstones.js';
 
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
@@ -291,11 +293,11 @@ export class RumorStore {
     const names = new Set(removed);
     this.origins = this.origins.filter(({ name }) => !names.has(name));
     this.sortedCache = this.sortedCache?.filter(({ name }) => !names.has(name));
-    this.reorderBuffer?.removeOrigins(names);
     this.version++;
     for (const origin of origins) {
       const { name, nextId, slot, introducedBy } = origin;
       this.byName?.delete(name);
+      this.reorderBuffer?.removeBelow(name, Number.POSITIVE_INFINITY);
       (this.freeSlots ??= []).push(slot);
       this.earlyBytes -= origin.earlyBytes;
       this.policy.onOriginRemoved?.(origin);
@@ -341,13 +343,25 @@ export class RumorStore {
 
   private onUnbuffered(origin: Origin, rumor: Rumor): void {
     if (!this.spreadsOutOfOrder) return;
-    origin.earlyBytes -= earlyBytes(rumor);
-    this.earlyBytes -= earlyBytes(rumor);
+    origin.earlyBytes -= bufferedSize(rumor);
+    this.earlyBytes -= bufferedSize(rumor);
+  }
+
+  /** Returns the parts of a range of IDs that this node has neither accepted nor buffered. */
+  listMissing(name: string, { from, to }: IdRange): IdRange[] {
+    const missing: { from: number; to: number }[] = [];
+    for (let id = Math.max(from, this.firstWantedId(name)); id < to; id++) {
+      if (this.reorderBuffer?.get(name, id, this.context.now) !== undefined) continue;
+      const last = missing.at(-1);
+      if (last?.to === id) last.to++;
+      else missing.push({ from: id, to: id + 1 });
+    }
+    return missing;
   }
 
   /** Returns a buffered rumor that the dissemination strategy has already received out of order, if any. */
   findEarly(name: string, id: number): Rumor | undefined {
-    return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id) : undefined;
+    return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id, this.context.now) : undefined;
   }
 
   /**
@@ -473,8 +487,8 @@ export class RumorStore {
       Number.POSITIVE_INFINITY,
       Number.POSITIVE_INFINITY,
     );
-    if (this.reorderBuffer.get(rumor.origin, rumor.id) !== undefined) return 'known';
-    const bytes = earlyBytes(rumor);
+    if (this.reorderBuffer.get(rumor.origin, rumor.id, this.context.now) !== undefined) return 'known';
+    const bytes = bufferedSize(rumor);
     // Limit each origin to the amount of space that is still free. Forged rumors from one origin can then fill at most
     // half of the buffer.
     if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) {
@@ -584,102 +598,4 @@ function merge(old: readonly Origin[], added: readonly Origin[]): readonly Origi
   }
   while (next < added.length) merged.push(added[next++] as Origin);
   return merged;
-}
-
-interface BufferedRumor {
-  readonly rumor: Rumor;
-  readonly from: Peer;
-  /** Time at which the most recent copy of the rumor arrived, in monotonic milliseconds. */
-  at: number;
-}
-
-/**
- * A bounded buffer for rumors that arrived before earlier rumors of their origin. The oldest rumor is evicted first.
- *
- * Buffered rumors expire, because their origin may have restarted and reused the ID for a different message. If an
- * expired rumor is still valid, a peer sends it again.
- */
-export class ReorderBuffer {
-  private readonly rumors = new Map<string, BufferedRumor>();
-  private bytes = 0;
-
-  /** @param maxAgeMs Time after which a buffered rumor expires, in milliseconds. */
-  constructor(
-    private readonly byteCapacity: number,
-    private readonly capacity: number = LIMITS.bufferedRumors,
-    private readonly maxAgeMs = MAX_BUFFER_AGE_MS,
-  ) {}
-
-  get size(): number {
-    return this.rumors.size;
-  }
-
-  get(origin: string, id: number): Rumor | undefined {
-    return this.rumors.get(keyOf(origin, id))?.rumor;
-  }
-
-  /** Adds a rumor. If older rumors had to be evicted, returns the limit that required the eviction. */
-  put(rumor: Rumor, from: Peer, now: number): LimitName | undefined {
-    const key = keyOf(rumor.origin, rumor.id);
-    const known = this.rumors.get(key);
-    if (known !== undefined && isSameRumor(known.rumor, rumor)) return void (known.at = now);
-    this.remove(key); // Remove any different rumor with this ID, because the origin has reused the ID.
-    this.rumors.set(key, { rumor, from, at: now });
-    this.bytes += messageSize(rumor);
-    let exceeded: LimitName | undefined;
-    while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity) {
-      exceeded = this.bytes > this.byteCapacity ? 'bufferedRumorBytes' : 'bufferedRumors';
-      this.remove(this.rumors.keys().next().value as string);
-    }
-    return exceeded;
-  }
-
-  /** Removes and returns the rumor with this ID. Returns undefined if the rumor is not buffered or has expired. */
-  take(origin: string, id: number, now: number): BufferedRumor | undefined {
-    const buffered = this.remove(keyOf(origin, id));
-    return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered : undefined;
-  }
-
-  /** Removes and returns an origin's rumors whose IDs are below `end`. */
-  removeBelow(origin: string, end: number): Rumor[] {
-    const removed: Rumor[] = [];
-    for (const [key, { rumor }] of this.rumors) {
-      if (rumor.origin !== origin || rumor.id >= end) continue;
-      this.remove(key);
-      removed.push(rumor);
-    }
-    return removed;
-  }
-
-  removeOrigins(names: ReadonlySet<string>): void {
-    for (const [key, { rumor }] of this.rumors) if (names.has(rumor.origin)) this.remove(key);
-  }
-
-  private remove(key: string): BufferedRumor | undefined {
-    const buffered = this.rumors.get(key);
-    if (buffered === undefined) return undefined;
-    this.rumors.delete(key);
-    this.bytes -= messageSize(buffered.rumor);
-    return buffered;
-  }
-}
-
-/**
- * Time after which a buffered rumor expires, in milliseconds. By then, any peer that has the missing earlier rumor
- * should have retransmitted it.
- */
-const MAX_BUFFER_AGE_MS = 1_000;
-
-/** Returns the approximate memory use of a buffered out-of-order rumor, including overhead, in bytes. */
-function earlyBytes(rumor: Rumor): number {
-  return messageSize(rumor) + 128;
-}
-
-/** Returns whether two rumors with the same origin and ID are both route rumors or have the same content. */
-function isSameRumor({ content: one }: Rumor, { content: other }: Rumor): boolean {
-  return one === undefined || other === undefined ? one === other : isSameContent(one, other);
-}
-
-function keyOf(origin: string, id: number): string {
-  return `${id}:${origin}`;
 }

@@ -166,6 +166,18 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );
 
+const checkpointEntry = fc.record({
+  origin: name,
+  nextId: uint32,
+  ranges: fc.array(fc.record({ from: uint32, to: uint32 }), { maxLength: 3 }),
+  isRefused: fc.boolean(),
+});
+const checkpoint: fc.Arbitrary<Packet> = fc.record({
+  kind: fc.constantFrom('checkpoint', 'checkpointReport'),
+  number: fc.maxSafeNat(),
+  entries: fc.array(checkpointEntry, { maxLength: 3 }),
+});
+
 const historyRange = fc.record({
   origin: name,
   firstId: uint32,
@@ -214,6 +226,7 @@ export const anyPacket: fc.Arbitrary<WirePacket> = fc.oneof(
   tree,
   members,
   routeRepair,
+  checkpoint,
   history,
   fc
     .tuple(uint32, bytes, fc.option(fc.oneof(extendedStatus, statusExtension), { nil: undefined }))

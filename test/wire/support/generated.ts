@@ -89,6 +89,16 @@ export function toGeneratedPacket(packet: WirePacket, dialect: Dialect): GossipP
         },
       };
     }
+    case 'checkpoint':
+    case 'checkpointReport': {
+      const entries = packet.entries.map(({ origin, nextId, ranges, isRefused }) => ({
+        origin,
+        nextId,
+        ranges: [...ranges],
+        ...(isRefused && { refused: true }),
+      }));
+      return { ...empty, [packet.kind]: { number: BigInt(packet.number), entries } };
+    }
     case 'routeAck':
       return { ...empty, routeAck: omitKind(packet) };
     case 'members': {

@@ -40,13 +40,9 @@ export class Announcements implements Timer {
     this.sendBy(link, this.parts.context.now);
   }
 
-  /**
-   * Records that the batch acknowledges one more rumor, and schedules the batch early. Under load, the neighbor's send
-   * window would otherwise fill up long before the next regular batch.
-   */
+  /** Schedules the batch early, because it acknowledges rumors that occupy the neighbor's send window. */
   acknowledgeSoon(link: TreeLink): void {
-    const isQuarterFull = ++link.rumorCount * 4 >= this.parts.settings.bundleWindow;
-    this.sendBy(link, this.parts.context.now + (isQuarterFull ? 0 : TREE_ACK_DELAY_MS));
+    this.sendBy(link, this.parts.context.now + TREE_ACK_DELAY_MS);
   }
 
   /**
@@ -95,7 +91,6 @@ export class Announcements implements Timer {
     const { now, outbox } = this.parts.context;
     const { batch } = link;
     link.batch = undefined;
-    link.rumorCount = 0;
     if (batch === undefined || batch.size === 0) return;
     link.sentAt = now;
     const entries: TreeEntry[] = [];

@@ -38,6 +38,7 @@ export class MissingRumors implements Timer {
   constructor(
     private readonly context: Context,
     private readonly rumors: RumorStore,
+    private readonly delivery: { isSupplied(origin: string): boolean },
     private readonly request: (origin: string, holder: RumorHolder) => void,
   ) {}
 
@@ -92,11 +93,13 @@ export class MissingRumors implements Timer {
     missing.holders = missing.holders.filter((holder) => holder.nextId > nextId);
     const [first] = missing.holders;
     if (first === undefined) return;
+    missing.dueAt = now + RETRY_INTERVAL_MS;
+    // The rumors are queued behind others in a stream that is making progress.
+    if (this.delivery.isSupplied(missing.origin)) return;
     const holder = missing.holders.find(({ peer }) => !missing.asked.includes(peer)) ?? first;
     const { peer } = holder;
     missing.asked = missing.asked.includes(peer) ? [peer] : [...missing.asked, peer];
     missing.requests++;
-    missing.dueAt = now + RETRY_INTERVAL_MS;
     this.request(missing.origin, holder);
   }
 }

@@ -123,6 +123,17 @@ export interface GossipPacket {
     | MemberUpdate
     | undefined;
   /**
+   * A request to report which rumors of a stream are missing. Sent only to peers that have announced the fragments
+   * capability.
+   */
+  checkpoint:
+    | Checkpoint
+    | undefined;
+  /** The reply to a checkpoint. */
+  checkpointReport:
+    | Checkpoint
+    | undefined;
+  /**
    * A piece of a packet that is too large for the path. Sent only to peers that have announced the fragments
    * capability, and to cluster members. This field is a Peerster extension.
    */
@@ -884,6 +895,45 @@ export interface PathProbe {
   padding?: Uint8Array | undefined;
 }
 
+/** A checkpoint of a stream of rumors, or the report that answers it. */
+export interface Checkpoint {
+  /** Number of the checkpoint, which the report repeats. */
+  number?:
+    | bigint
+    | undefined;
+  /** One entry per origin, and at most 128. A report has the same origins in the same order as its checkpoint. */
+  entries: CheckpointEntry[];
+}
+
+/** The part of a checkpoint or a report that concerns one origin. */
+export interface CheckpointEntry {
+  /** The origin of the rumors. */
+  origin?:
+    | string
+    | undefined;
+  /**
+   * In a checkpoint, the ID after the last rumor that the sender offers. In a report, the first ID that the receiver
+   * wants.
+   */
+  nextId?:
+    | number
+    | undefined;
+  /** In a checkpoint, the IDs in question. In a report, the missing IDs among them. */
+  ranges: IdRange[];
+  /** In a report, whether the receiver does not want this origin's rumors from the sender for now. */
+  refused?: boolean | undefined;
+}
+
+/** A half-open range of rumor IDs. */
+export interface IdRange {
+  /** The first ID of the range. */
+  from?:
+    | number
+    | undefined;
+  /** The ID after the last ID of the range. */
+  to?: number | undefined;
+}
+
 function createBaseGossipPacket(): GossipPacket {
   return {
     simple: undefined,
@@ -904,6 +954,8 @@ function createBaseGossipPacket(): GossipPacket {
     routeAck: undefined,
     handshake: undefined,
     members: undefined,
+    checkpoint: undefined,
+    checkpointReport: undefined,
     fragment: undefined,
     pathProbe: undefined,
   };
@@ -964,6 +1016,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.members !== undefined) {
       MemberUpdate.encode(message.members, writer.uint32(210).fork()).join();
+    }
+    if (message.checkpoint !== undefined) {
+      Checkpoint.encode(message.checkpoint, writer.uint32(218).fork()).join();
+    }
+    if (message.checkpointReport !== undefined) {
+      Checkpoint.encode(message.checkpointReport, writer.uint32(226).fork()).join();
     }
     if (message.fragment !== undefined) {
       Fragment.encode(message.fragment, writer.uint32(242).fork()).join();
@@ -1131,6 +1189,22 @@ export const GossipPacket: MessageFns<GossipPacket> = {
             message.members = MemberUpdate.decode(reader, reader.uint32());
             continue;
           }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.checkpoint = Checkpoint.decode(reader, reader.uint32());
+            continue;
+          }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.checkpointReport = Checkpoint.decode(reader, reader.uint32());
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1215,6 +1289,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : undefined,
       handshake: isSet(object.handshake) ? Handshake.fromJSON(object.handshake) : undefined,
       members: isSet(object.members) ? MemberUpdate.fromJSON(object.members) : undefined,
+      checkpoint: isSet(object.checkpoint) ? Checkpoint.fromJSON(object.checkpoint) : undefined,
+      checkpointReport: isSet(object.checkpointReport)
+        ? Checkpoint.fromJSON(object.checkpointReport)
+        : isSet(object.checkpoint_report)
+        ? Checkpoint.fromJSON(object.checkpoint_report)
+        : undefined,
       fragment: isSet(object.fragment) ? Fragment.fromJSON(object.fragment) : undefined,
       pathProbe: isSet(object.pathProbe)
         ? PathProbe.fromJSON(object.pathProbe)
@@ -1279,6 +1359,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     }
     if (message.members !== undefined) {
       obj.members = MemberUpdate.toJSON(message.members);
+    }
+    if (message.checkpoint !== undefined) {
+      obj.checkpoint = Checkpoint.toJSON(message.checkpoint);
+    }
+    if (message.checkpointReport !== undefined) {
+      obj.checkpointReport = Checkpoint.toJSON(message.checkpointReport);
     }
     if (message.fragment !== undefined) {
       obj.fragment = Fragment.toJSON(message.fragment);
@@ -1348,6 +1434,12 @@ export const GossipPacket: MessageFns<GossipPacket> = {
       : undefined;
     message.members = (object.members !== undefined && object.members !== null)
       ? MemberUpdate.fromPartial(object.members)
+      : undefined;
+    message.checkpoint = (object.checkpoint !== undefined && object.checkpoint !== null)
+      ? Checkpoint.fromPartial(object.checkpoint)
+      : undefined;
+    message.checkpointReport = (object.checkpointReport !== undefined && object.checkpointReport !== null)
+      ? Checkpoint.fromPartial(object.checkpointReport)
       : undefined;
     message.fragment = (object.fragment !== undefined && object.fragment !== null)
       ? Fragment.fromPartial(object.fragment)
@@ -5722,6 +5814,302 @@ export const PathProbe: MessageFns<PathProbe> = {
     const message = createBasePathProbe();
     message.id = object.id ?? undefined;
     message.padding = object.padding ?? undefined;
+    return message;
+  },
+};
+
+function createBaseCheckpoint(): Checkpoint {
+  return { number: undefined, entries: [] };
+}
+
+export const Checkpoint: MessageFns<Checkpoint> = {
+  encode(message: Checkpoint, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.number !== undefined) {
+      if (BigInt.asUintN(64, message.number) !== message.number) {
+        throw new globalThis.Error("value provided for field message.number of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.number);
+    }
+    for (const v of message.entries) {
+      CheckpointEntry.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Checkpoint {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckpoint();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.number = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.entries.push(CheckpointEntry.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Checkpoint {
+    return {
+      number: isSet(object.number) ? BigInt(object.number) : undefined,
+      entries: globalThis.Array.isArray(object?.entries)
+        ? object.entries.map((e: any) => CheckpointEntry.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: Checkpoint): unknown {
+    const obj: any = {};
+    if (message.number !== undefined) {
+      obj.number = message.number.toString();
+    }
+    if (message.entries?.length) {
+      obj.entries = message.entries.map((e) => CheckpointEntry.toJSON(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Checkpoint>): Checkpoint {
+    return Checkpoint.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Checkpoint>): Checkpoint {
+    const message = createBaseCheckpoint();
+    message.number = (object.number !== undefined && object.number !== null) ? BigInt(object.number) : undefined;
+    message.entries = object.entries?.map((e) => CheckpointEntry.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseCheckpointEntry(): CheckpointEntry {
+  return { origin: undefined, nextId: undefined, ranges: [], refused: undefined };
+}
+
+export const CheckpointEntry: MessageFns<CheckpointEntry> = {
+  encode(message: CheckpointEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.origin !== undefined) {
+      writer.uint32(10).string(message.origin);
+    }
+    if (message.nextId !== undefined) {
+      writer.uint32(16).uint32(message.nextId);
+    }
+    for (const v of message.ranges) {
+      IdRange.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.refused !== undefined) {
+      writer.uint32(32).bool(message.refused);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckpointEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckpointEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.nextId = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.ranges.push(IdRange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.refused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CheckpointEntry {
+    return {
+      origin: isSet(object.origin) ? globalThis.String(object.origin) : undefined,
+      nextId: isSet(object.nextId)
+        ? globalThis.Number(object.nextId)
+        : isSet(object.next_id)
+        ? globalThis.Number(object.next_id)
+        : undefined,
+      ranges: globalThis.Array.isArray(object?.ranges) ? object.ranges.map((e: any) => IdRange.fromJSON(e)) : [],
+      refused: isSet(object.refused) ? globalThis.Boolean(object.refused) : undefined,
+    };
+  },
+
+  toJSON(message: CheckpointEntry): unknown {
+    const obj: any = {};
+    if (message.origin !== undefined) {
+      obj.origin = message.origin;
+    }
+    if (message.nextId !== undefined) {
+      obj.nextId = Math.round(message.nextId);
+    }
+    if (message.ranges?.length) {
+      obj.ranges = message.ranges.map((e) => IdRange.toJSON(e));
+    }
+    if (message.refused !== undefined) {
+      obj.refused = message.refused;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CheckpointEntry>): CheckpointEntry {
+    return CheckpointEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckpointEntry>): CheckpointEntry {
+    const message = createBaseCheckpointEntry();
+    message.origin = object.origin ?? undefined;
+    message.nextId = object.nextId ?? undefined;
+    message.ranges = object.ranges?.map((e) => IdRange.fromPartial(e)) || [];
+    message.refused = object.refused ?? undefined;
+    return message;
+  },
+};
+
+function createBaseIdRange(): IdRange {
+  return { from: undefined, to: undefined };
+}
+
+export const IdRange: MessageFns<IdRange> = {
+  encode(message: IdRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.from !== undefined) {
+      writer.uint32(8).uint32(message.from);
+    }
+    if (message.to !== undefined) {
+      writer.uint32(16).uint32(message.to);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): IdRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseIdRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.from = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.to = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): IdRange {
+    return {
+      from: isSet(object.from) ? globalThis.Number(object.from) : undefined,
+      to: isSet(object.to) ? globalThis.Number(object.to) : undefined,
+    };
+  },
+
+  toJSON(message: IdRange): unknown {
+    const obj: any = {};
+    if (message.from !== undefined) {
+      obj.from = Math.round(message.from);
+    }
+    if (message.to !== undefined) {
+      obj.to = Math.round(message.to);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<IdRange>): IdRange {
+    return IdRange.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<IdRange>): IdRange {
+    const message = createBaseIdRange();
+    message.from = object.from ?? undefined;
+    message.to = object.to ?? undefined;
     return message;
   },
 };

@@ -798,9 +798,9 @@ export interface PacketCount {
   /**
    * The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
    * `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `handshake`,
-   * `keepalive`, `members`, `fragment` or `path_probe`. Later versions may add types. A packet that is split into
-   * fragments is counted only as those fragments. With a cluster key, `encryption` counts the datagrams that carry no
-   * packet, which are session handshakes and acknowledgments.
+   * `keepalive`, `members`, `checkpoint`, `checkpoint_report`, `fragment` or `path_probe`. Later versions may add
+   * types. A packet that is split into fragments is counted only as those fragments. With a cluster key, `encryption`
+   * counts the datagrams that carry no packet, which are session handshakes and acknowledgments.
    */
   kind: string;
   /** The number of datagrams that were received and successfully decoded. */

@@ -61,6 +61,8 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
   route_request: 'private',
   route_reply: 'private',
   route_ack: 'private',
+  checkpoint: 'status',
+  checkpoint_report: 'status',
   handshake: 'status',
   keepalive: 'status',
   data_request: 'file',

@@ -1,0 +1,100 @@
+// The rumors that have arrived before earlier rumors of their origin.
+
+import { LIMITS, type LimitName } from '../protocol/limits.js';
+import { isSameRumor, messageSize, type Rumor } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+
+/**
+ * Time after which a buffered rumor expires, in milliseconds. By then, any peer that has the missing earlier rumor
+ * should have retransmitted it.
+ */
+const MAX_BUFFER_AGE_MS = 1_000;
+
+/** Approximate memory use of a buffered rumor without its content, in bytes. */
+const RUMOR_OVERHEAD_BYTES = 128;
+
+/** Returns the number of bytes that a rumor counts as in a buffer. */
+export function bufferedSize(rumor: Rumor): number {
+  return messageSize(rumor) + RUMOR_OVERHEAD_BYTES;
+}
+
+interface BufferedRumor {
+  readonly rumor: Rumor;
+  readonly from: Peer;
+  /** Time at which the most recent copy of the rumor arrived, in monotonic milliseconds. */
+  at: number;
+}
+
+/**
+ * A bounded buffer for out-of-order rumors. The oldest rumor is evicted first.
+ *
+ * Buffered rumors expire, because their origin may have restarted and reused the ID for a different message. If an
+ * expired rumor is still valid, a peer sends it again.
+ */
+export class ReorderBuffer {
+  private readonly byOrigin = new Map<string, Map<number, BufferedRumor>>();
+  private readonly byAge = new Set<BufferedRumor>();
+  /** Yields the oldest rumor. A new iterator would have to skip the slots of all evicted rumors again. */
+  private oldest: Iterator<BufferedRumor, undefined> | undefined;
+  private bytes = 0;
+
+  /** @param maxAgeMs Time after which a buffered rumor expires, in milliseconds. */
+  constructor(
+    private readonly byteCapacity: number,
+    private readonly capacity: number = LIMITS.bufferedRumors,
+    private readonly maxAgeMs = MAX_BUFFER_AGE_MS,
+  ) {}
+
+  get size(): number {
+    return this.byAge.size;
+  }
+
+  /** Returns a buffered rumor that has not expired. */
+  get(origin: string, id: number, now: number): Rumor | undefined {
+    const buffered = this.byOrigin.get(origin)?.get(id);
+    return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered.rumor : undefined;
+  }
+
+  /** Adds a rumor. If older rumors had to be evicted, returns the limit that required the eviction. */
+  put(rumor: Rumor, from: Peer, now: number): LimitName | undefined {
+    const { origin, id } = rumor;
+    const known = this.byOrigin.get(origin)?.get(id);
+    if (known !== undefined && isSameRumor(known.rumor, rumor)) return void (known.at = now);
+    this.remove(known); // The origin has reused the ID.
+    const buffered = { rumor, from, at: now };
+    this.byOrigin.set(origin, (this.byOrigin.get(origin) ?? new Map<number, BufferedRumor>()).set(id, buffered));
+    this.byAge.add(buffered);
+    this.bytes += bufferedSize(rumor);
+    let exceeded: LimitName | undefined;
+    while (this.size > this.capacity || this.bytes > this.byteCapacity) {
+      exceeded = this.bytes > this.byteCapacity ? 'bufferedRumorBytes' : 'bufferedRumors';
+      this.remove((this.oldest ??= this.byAge.values()).next().value);
+    }
+    // An idle iterator would keep the set's old tables alive.
+    if (exceeded === undefined) this.oldest = undefined;
+    return exceeded;
+  }
+
+  /** Removes and returns the rumor with this ID. Returns undefined if the rumor is not buffered or has expired. */
+  take(origin: string, id: number, now: number): BufferedRumor | undefined {
+    const buffered = this.byOrigin.get(origin)?.get(id);
+    this.remove(buffered);
+    return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered : undefined;
+  }
+
+  /** Removes and returns an origin's rumors whose IDs are below `end`. */
+  removeBelow(origin: string, end: number): Rumor[] {
+    const removed = [...(this.byOrigin.get(origin)?.values() ?? [])].filter(({ rumor }) => rumor.id < end);
+    for (const buffered of removed) this.remove(buffered);
+    return removed.map(({ rumor }) => rumor);
+  }
+
+  private remove(buffered: BufferedRumor | undefined): void {
+    if (buffered === undefined) return;
+    const { origin, id } = buffered.rumor;
+    const byId = this.byOrigin.get(origin) as Map<number, BufferedRumor>;
+    if (byId.delete(id) && byId.size === 0) this.byOrigin.delete(origin);
+    this.byAge.delete(buffered);
+    this.bytes -= bufferedSize(buffered.rumor);
+  }
+}

@@ -1,0 +1,92 @@
+// Tests both ends of a stream at a single node (L10 to L14 in docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import type { Peer } from '../../src/core/protocol/context.js';
+import {
+  ALL_ORIGINS,
+  type Checkpoint,
+  type CheckpointEntry,
+  MAX_CHECKPOINT_IDS,
+  rumor,
+  STANDARD_CAPABILITIES,
+  status,
+} from '../../src/core/protocol/packet.js';
+import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import { NodeHarness, peer } from './node-harness.js';
+
+const [a, b] = [peer(1), peer(2)];
+const EMPTY_VECTOR = status([], ALL_ORIGINS, STANDARD_CAPABILITIES);
+
+function entry(nextId: number, ...ranges: readonly (readonly [number, number])[]): CheckpointEntry {
+  return { origin: 'Ann', nextId, ranges: ranges.map(([from, to]) => ({ from, to })), isRefused: false };
+}
+
+function createNode(): NodeHarness {
+  return new NodeHarness({ peers: [a, b], settings: { extensions: true } });
+}
+
+describe('the receiver of a stream', () => {
+  /** Sends a checkpoint with one entry to the node, and returns the entry of its report. */
+  function ask(node: NodeHarness, from: Peer, question: CheckpointEntry): CheckpointEntry | undefined {
+    node.clear().receive(from, { kind: 'checkpoint', number: 1, entries: [question] });
+    return node.takeSent().flatMap(({ packet }) => (packet.kind === 'checkpointReport' ? packet.entries : []))[0];
+  }
+
+  test('reports the listed IDs that it has neither accepted nor buffered', () => {
+    const node = createNode().receive(a, ...[1, 2, 4, 7].map((id) => rumor('Ann', id, 'x')));
+    expect(ask(node, a, entry(100, [1, 9]))).toEqual(entry(3, [3, 4], [5, 7], [8, 9]));
+  });
+
+  test('refuses a second neighbor until the first one stops making progress', () => {
+    const node = createNode();
+    expect(ask(node, a, entry(100))?.isRefused).toBe(false);
+    expect(ask(node, b, entry(100))?.isRefused).toBe(true);
+    expect(ask(node.wait(DEFAULT_SETTINGS.ackTimeout), b, entry(100))?.isRefused).toBe(false);
+  });
+
+  test('drops a checkpoint that lists more IDs than it is willing to look up', () => {
+    const node = createNode();
+    expect(ask(node, a, entry(100, [1, MAX_CHECKPOINT_IDS + 2]))).toBeUndefined();
+    expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'malformed' }]);
+  });
+});
+
+describe('the sender of a stream', () => {
+  /** Returns a node that has offered a backlog of 100 rumors of 1 kB to `b`, and the checkpoint with the offer. */
+  function offerBacklog() {
+    const rumors = Array.from({ length: 100 }, (_, index) => rumor('Ann', index + 1, 'x'.repeat(1_000)));
+    const node = new NodeHarness({ peers: [a], settings: { extensions: true } }).receive(a, ...rumors);
+    const sent = node.clear().receive(b, EMPTY_VECTOR).takeSent();
+    return { node, sent, number: lastCheckpointOf(sent).number };
+  }
+
+  function lastCheckpointOf(sent: ReturnType<NodeHarness['takeSent']>): Checkpoint {
+    return sent.findLast(({ packet }) => packet.kind === 'checkpoint')?.packet as Checkpoint;
+  }
+
+  function idsOf(sent: ReturnType<NodeHarness['takeSent']>): number[] {
+    return sent.flatMap(({ packet, to }) => (packet.kind === 'rumor' && to === b ? [packet.id] : []));
+  }
+
+  function report(node: NodeHarness, number: number, answer: CheckpointEntry) {
+    return node.receive(b, { kind: 'checkpointReport', number, entries: [answer] }).takeSent();
+  }
+
+  test('waits for a grant, and then sends the initial window from the ID that the neighbor wants', () => {
+    const { node, sent, number } = offerBacklog();
+    expect(idsOf(sent)).toEqual([]);
+    expect(idsOf(report(node, number, entry(41)))).toEqual(Array.from({ length: 12 }, (_, index) => 41 + index));
+  });
+
+  test('sends nothing after a refusal or a report that matches no checkpoint', () => {
+    const { node, number } = offerBacklog();
+    expect(idsOf(report(node, number + 1, entry(1)))).toEqual([]);
+    expect(idsOf(report(node, number, { ...entry(1), isRefused: true }))).toEqual([]);
+  });
+
+  test('stops asking a neighbor that never answers', () => {
+    const { node } = offerBacklog();
+    expect(node.wait(10_000).takePackets('checkpoint').length).toBeLessThan(10);
+    expect(node.wait(60_000).takePackets('checkpoint')).toEqual([]);
+  });
+});

@@ -1,0 +1,79 @@
+// Simulates bulk transfers across bottlenecks (L10 to L14 in docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import { DROP, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
+import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
+import { replayHint, seeds } from '../../support/seeds.js';
+import { sampleUnlessThorough } from '../../support/thorough.js';
+import { MAX_BYTE_RATIO, maxElapsedMs, measureTransfer, TRANSFERS, type Transfer } from './transfer.js';
+
+const JOINER: Transfer = { kind: 'joiner', messageBytes: 1_000, megabitsPerSecond: 10, delayMs: 10 };
+
+describe('congestion control', () => {
+  test.each(sampleUnlessThorough(TRANSFERS, (transfer) => transfer.messageBytes / transfer.megabitsPerSecond >= 100))(
+    'a $kind of $messageBytes-byte messages fills a link of $megabitsPerSecond Mbit/s and $delayMs ms with few duplicates',
+    async (transfer) => {
+      const result = await measureTransfer(transfer);
+      expect(result.elapsedMs).toBeLessThanOrEqual(maxElapsedMs(transfer, result));
+      expect(result.byteRatio).toBeLessThanOrEqual(MAX_BYTE_RATIO);
+    },
+  );
+
+  test('a fast link with a delay of 50 ms carries at least 20,000 small messages per second', async () => {
+    const transfer: Transfer = { kind: 'burst', messageBytes: 100, megabitsPerSecond: 1_000, delayMs: 50 };
+    const { messages, elapsedMs } = await measureTransfer(transfer, 25);
+    expect((1_000 * messages) / elapsedMs).toBeGreaterThanOrEqual(20_000);
+  });
+
+  test.each(['burst', 'joiner'] as const)(
+    'a long %s on a very slow link does not starve the keepalives',
+    async (kind) => {
+      const result = await measureTransfer({ kind, messageBytes: 8_000, megabitsPerSecond: 0.2, delayMs: 20 }, 30_000);
+      expect(result.failureReports).toBe(0);
+      expect(result.elapsedMs).toBeLessThanOrEqual(1.5 * result.idealMs);
+    },
+  );
+
+  test.each(seeds(1))(
+    'a stream resends little more than the 5%% of datagrams that are lost (seed %i)',
+    async (seed) => {
+      const random = new Random(seed);
+      const result = await measureTransfer({ ...JOINER, fault: () => (random.below(20) === 0 ? DROP : PASS) });
+      expect(result.byteRatio, replayHint(seed)).toBeLessThanOrEqual(1.5);
+      expect(result.elapsedMs, replayHint(seed)).toBeLessThanOrEqual(3 * result.idealMs);
+    },
+  );
+
+  test.each(seeds(1))('a stream does not mistake reordering for loss (seed %i)', async (seed) => {
+    const random = new Random(seed);
+    const result = await measureTransfer({ ...JOINER, fault: () => random.below(10) });
+    expect(result.byteRatio, replayHint(seed)).toBeLessThanOrEqual(1.5);
+    expect(result.elapsedMs, replayHint(seed)).toBeLessThanOrEqual(2 * result.idealMs);
+  });
+
+  test('a joiner continues with another neighbor when the link to its supplier fails', async () => {
+    const result = await measureTransfer({
+      ...JOINER,
+      fault: (from, to, _bytes, now) =>
+        now > 1_000 && [from, to].every((node) => node === 0 || node === 3) ? DROP : PASS,
+    });
+    expect(result.byteRatio).toBeLessThanOrEqual(1.5);
+    expect(result.elapsedMs).toBeLessThanOrEqual(result.idealMs + 3_000);
+  });
+
+  test('a joiner switches from a slow supplier to a fast one', async () => {
+    const slowLink = bandwidth(25_000, 65_536);
+    const result = await measureTransfer({
+      ...JOINER,
+      fault: (from, to, bytes, now) => (from === 0 && to === 3 ? slowLink(from, to, bytes, now) : PASS),
+    });
+    expect(result.elapsedMs).toBeLessThanOrEqual(result.idealMs + 5_000);
+  });
+
+  test.each(['burst', 'joiner'] as const)('rumor mongering streams a %s too', async (kind) => {
+    const result = await measureTransfer({ ...JOINER, kind, strategy: 'mongering' });
+    expect(result.byteRatio).toBeLessThanOrEqual(1.5);
+    expect(result.elapsedMs).toBeLessThanOrEqual(2 * result.idealMs);
+  });
+});
