@@ -20,7 +20,7 @@ import { epochOf, nodeNameOf } from '../core/protocol/epoch.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import type { Member } from '../core/protocol/member.js';
 import { type Settings, settings } from '../core/protocol/settings.js';
-import { clusterRequiredError, validateAttribute, validateAttributes } from '../core/protocol/validation.js';
+import { clusterRequiredError, validateAttribute } from '../core/protocol/validation.js';
 import type { MessageLog } from '../core/rumors/log.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';

@@ -10,7 +10,6 @@ import {
   LISTED_ORIGINS,
   type MessageRange,
   type Packet,
-  rumor,
   status,
   want,
 } from '../../src/core/protocol/packet.js';

@@ -15,9 +15,9 @@ import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
-import { Origin } from '../rumors/origin.js';
+import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
-import { OriginExpiry } from './origin-expiry.js';
+import type { OriginExpiry } from './origin-expiry.js';
 
 /** The first message of an epoch, which is waiting for the end of the previous epoch. */
 interface HeldMessage {

@@ -5,15 +5,7 @@
 // emulated networks, and let the codec and the receiver recognize an unchanged Status by identity.
 
 import { lowerBound } from '../collections.js';
-import {
-  ALL_ORIGINS,
-  LISTED_ORIGINS,
-  type Status,
-  type StatusScope,
-  status,
-  type Want,
-  want,
-} from '../protocol/packet.js';
+import { ALL_ORIGINS, LISTED_ORIGINS, type Status, type StatusScope, status, type Want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from './origin.js';
 import type { RumorStore } from './rumor-store.js';
