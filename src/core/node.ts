@@ -10,6 +10,7 @@
 // host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
 // wakes the node at `nextDeadline`.
 
+import type { ProgressTracker } from './delivery/progress-tracker.js';
 import type { ReplicaTracker } from './delivery/replica-tracker.js';
 import type { Stall } from './delivery/stall-detector.js';
 import { BUILT_IN_STRATEGIES } from './dissemination/built-in-strategies.js';
@@ -142,8 +143,7 @@ export class Node {
       case 'routeRumor':
         return broadcast.isDeciding(packet.origin, from) ? 'busy' : broadcast.receiver.receive(packet, from);
       case 'tree':
-        parts.stalls?.onReport(packet, from);
-        return broadcast.strategy.onTreeStatus?.(packet, from);
+        return broadcast.receiveTreeStatus(packet, from);
       case 'checkpoint':
       case 'checkpointReport':
         return broadcast.receiveCheckpoint(packet, from);
@@ -247,6 +247,11 @@ export class Node {
 
   removePeer(peer: Peer): boolean {
     return this.parts.peers.remove(peer);
+  }
+
+  /** Tracks which rumors each neighbor has. Tracking starts with the first access or the first published message. */
+  get progress(): ProgressTracker {
+    return this.broadcast.progress;
   }
 
   /** Tracks which neighbors have stored this node's rumors. Tracking starts with the first access. */
@@ -372,9 +377,9 @@ export class Node {
     return this.isSettled && (this.parts.mode.areIdsFinal || this.replication.reportCount >= this.neighbors.length);
   }
 
-  /** Counter that changes whenever the replica counts may have changed. */
+  /** Counter that changes whenever the replica counts or a watched backlog may have changed. */
   get replicationVersion(): number {
-    return this.broadcast.replicaTracker?.version ?? 0;
+    return (this.broadcast.replicaTracker?.version ?? 0) + (this.broadcast.progressTracker?.version ?? 0);
   }
 
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */

@@ -14,6 +14,7 @@ import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { NodeComponents } from './components.js';
 import type { Delivery } from './delivery.js';
+import { POLL_INTERVAL_MS } from './progress-tracker.js';
 import { ReceiptIssuer } from './receipt-issuer.js';
 import { challengeStatusFor } from './statuses.js';
 
@@ -191,9 +192,6 @@ function nextIdIn({ want: wants, scope }: Status, origin: string): number | unde
 function isSameRange(a: MessageRange, b: MessageRange | undefined): boolean {
   return a.lastId === b?.lastId && a.firstId === b.firstId && a.digest === b.digest && a.origin === b.origin;
 }
-
-/** Interval between polls of the neighbors, in milliseconds. */
-const POLL_INTERVAL_MS = 100;
 
 /**
  * Time for which a confirmation counts, in milliseconds. A neighbor that has not renewed its confirmation may have

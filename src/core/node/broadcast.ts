@@ -5,6 +5,7 @@
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
+import { ProgressTracker } from '../delivery/progress-tracker.js';
 import { ReplicaTracker } from '../delivery/replica-tracker.js';
 import { AntiEntropy } from '../dissemination/anti-entropy.js';
 import type { DisseminationFactory } from '../dissemination/built-in-strategies.js';
@@ -21,6 +22,7 @@ import {
   type StatusContent,
   type StatusPacket,
   statusOf,
+  type TreeStatus,
   vectorOf,
   withoutIntroduction,
 } from '../protocol/packet.js';
@@ -37,6 +39,7 @@ export class Broadcast {
   /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
   dissemination: Dissemination | undefined;
   antiEntropy: AntiEntropy | undefined;
+  progressTracker: ProgressTracker | undefined;
   replicaTracker: ReplicaTracker | undefined;
   routeRumors: RouteRumorTimer | undefined;
   /** Exists only if the node started without rumors and does not want the full history. */
@@ -72,6 +75,7 @@ export class Broadcast {
     const { outbox } = this.parts.context;
     if (content !== undefined && outbox.wants('client'))
       outbox.emit({ kind: 'client', content, destination: undefined });
+    if (content !== undefined) this.progressTracker ??= new ProgressTracker(this.parts, this);
     const rumor = this.parts.mode.issue(content, request);
     this.delivery.onAccepted();
     this.strategy.onPublished(rumor);
@@ -131,11 +135,18 @@ export class Broadcast {
     this.compare(packet, from);
   }
 
+  receiveTreeStatus(packet: TreeStatus, from: Peer): void {
+    this.parts.stalls?.onReport(packet, from);
+    for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
+    this.strategy.onTreeStatus?.(packet, from);
+  }
+
   /** Compares a peer's version vector with this node's. `Reconciliation` takes over if the fingerprints differ. */
   private compare(packet: StatusContent, from: Peer): void {
     const { context, peers, rumors } = this.parts;
     const vector = vectorOf(packet);
     if (vector === undefined) return;
+    this.progressTracker?.onStatus(vector, from);
     this.replicaTracker?.onStatus(vector, from);
     const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
     if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
@@ -169,12 +180,14 @@ export class Broadcast {
   }
 
   onOriginRemoved(origin: Origin): void {
+    this.progressTracker?.removeOrigin(origin);
     this.dissemination?.delivery.removeOrigin(origin);
     this.dissemination?.onOriginRemoved?.(origin);
   }
 
   onPeerRemoved(peer: Peer, neighbor: Neighbor | undefined): void {
     if (neighbor !== undefined) this.dissemination?.delivery.removeNeighbor(neighbor);
+    this.progressTracker?.removePeer(peer);
     this.replicaTracker?.removePeer(peer);
     this.dissemination?.onPeerRemoved?.(peer, neighbor);
   }
@@ -195,6 +208,10 @@ export class Broadcast {
 
   get reconciliation(): Reconciliation {
     return (this.vectorReconciliation ??= new Reconciliation(this.parts));
+  }
+
+  get progress(): ProgressTracker {
+    return (this.progressTracker ??= new ProgressTracker(this.parts, this));
   }
 
   get replication(): ReplicaTracker {

@@ -35,6 +35,11 @@ export class MessageIndex {
     return this.pairs.slice(2 * this.indexFrom(id)).filter((_, at) => at % 2 === 1);
   }
 
+  /** Returns the number of messages whose IDs are at least `id`. */
+  countFrom(id: number): number {
+    return this.pairs.length / 2 - this.indexFrom(id);
+  }
+
   /** Removes the messages up to and including `id`. */
   evictThrough(id: number): void {
     this.evictedCount = this.indexFrom(id + 1);

@@ -218,6 +218,12 @@ export class Origin {
     return this.messages.listFrom(id).map((position) => this.messageAt(position));
   }
 
+  /** Returns the number of retained messages whose IDs are at least `id`. Every ID that is only on disk counts. */
+  countMessagesFrom(id: number): number {
+    const archived = id < this.firstRecentId ? this.firstRecentId - Math.max(id, this.firstRetainedId) : 0;
+    return archived + this.messages.countFrom(id);
+  }
+
   /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */
   private hasPayload(id: number): boolean {
     return id < this.firstRecentId || this.messages.find(id) !== undefined;
