@@ -24,6 +24,7 @@ import { clusterRequiredError, validateAttribute } from '../core/protocol/valida
 import type { MessageLog } from '../core/rumors/log.js';
 import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';
+import { withBackpressure } from '../node/control/backpressure.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { followSearch } from '../node/control/follow-files.js';
 import { requireMembership, updateTags } from '../node/control/membership.js';
@@ -231,7 +232,8 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /**
    * Publishes a rumor to all nodes, or sends a private message if `to` is set. Resolves when this node has accepted the
-   * message and, if the node has a data directory, persisted it.
+   * message and, if the node has a data directory, persisted it. A rumor first waits, without a time limit, while too
+   * many earlier messages have reached none of the reachable neighbors (backpressure).
    *
    * @param payload - 1 to 8,192 bytes. A string is sent as UTF-8. Bytes require a cluster and cannot be sent privately.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.
@@ -244,10 +246,12 @@ export class EmbeddedNode implements AsyncDisposable {
       const text = to === undefined ? '' : toPrivateText(content);
       await this.udp.ready();
       if (to !== undefined) await awaitRoute(this.udp, { text, destination: to });
-      const entry = this.udp.command((node) => {
-        const position = to === undefined ? node.publish(content) : node.services.sendPrivate(text, to);
-        return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
-      });
+      const publish = (): VisibleEntry =>
+        this.udp.command((node) => {
+          const position = to === undefined ? node.publish(content) : node.services.sendPrivate(text, to);
+          return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
+        });
+      const entry = to === undefined ? await withBackpressure(this.udp, publish) : publish();
       await this.udp.storage?.saved();
       return this.toMessage(entry);
     });

@@ -1,8 +1,9 @@
 // Converts exceptions to gRPC statuses. Each status carries one google.rpc.ErrorInfo with the error's code and
-// metadata, so that programs can handle errors without parsing messages.
+// metadata, so that programs can handle errors without parsing messages. An error with the metadata
+// `retryAfterSeconds` also carries a google.rpc.RetryInfo.
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
-import { ErrorInfo } from 'nice-grpc-error-details';
+import { ErrorInfo, RetryInfo } from 'nice-grpc-error-details';
 import { PeersterError } from '../core/protocol/errors.js';
 import { GRPC_STATUS_CODES } from './status-codes.js';
 
@@ -70,13 +71,20 @@ function createStatus(
   );
   const message = truncate(text, MAX_LENGTH.message);
   const info = ErrorInfo.encode({ $type: ErrorInfo.$type, reason, domain: 'peerster', metadata: truncated }).finish();
-  return { error: new ServerError(code, message), details: encodeStatus(code, message, info) };
+  const details = new Map<string, Uint8Array>([[ErrorInfo.$type, info]]);
+  const seconds = metadata['retryAfterSeconds'];
+  if (seconds !== undefined) {
+    const retry = RetryInfo.fromPartial({ retryDelay: { seconds: Number(seconds) } });
+    details.set(RetryInfo.$type, RetryInfo.encode(retry).finish());
+  }
+  return { error: new ServerError(code, message), details: encodeStatus(code, message, details) };
 }
 
-/** Encodes a google.rpc.Status that contains one ErrorInfo. */
-function encodeStatus(code: Status, message: string, info: Uint8Array): Uint8Array {
+/** Encodes a google.rpc.Status with the given encoded details, by type name. */
+function encodeStatus(code: Status, message: string, details: ReadonlyMap<string, Uint8Array>): Uint8Array {
   const writer = new BinaryWriter().uint32(8).int32(code).uint32(18).string(message);
-  writer.uint32(26).fork().uint32(10).string(`type.googleapis.com/${ErrorInfo.$type}`).uint32(18).bytes(info).join();
+  for (const [type, value] of details)
+    writer.uint32(26).fork().uint32(10).string(`type.googleapis.com/${type}`).uint32(18).bytes(value).join();
   return writer.finish();
 }
 

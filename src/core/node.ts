@@ -42,6 +42,7 @@ import {
 } from './protocol/packet.js';
 import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
+import type { PositionedMessage } from './rumors/held-messages.js';
 import type { MessageLog } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
 import type { RumorStore } from './rumors/rumor-store.js';
@@ -208,7 +209,8 @@ export class Node {
   // Commands.
 
   /**
-   * Publishes a message to all nodes. Call this method only when `isSettled` is true.
+   * Publishes a message to all nodes. Call this method only when `isSettled` is true, and start a request only
+   * when `isBackpressured` is false.
    *
    * @param message A text, or the result of `createContent`.
    * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
@@ -377,6 +379,21 @@ export class Node {
     return this.isSettled && (this.parts.mode.areIdsFinal || this.replication.reportCount >= this.neighbors.length);
   }
 
+  /** Number of this node's stored messages that no reachable neighbor is known to have. */
+  get backlogCount(): number {
+    return this.progress.countBacklog('own');
+  }
+
+  /** Whether publishers must wait until a neighbor has received more of the backlog. */
+  get isBackpressured(): boolean {
+    return this.broadcast.backlog.isFull;
+  }
+
+  /** The log position from which the disk must keep all entries to protect the backlog, or Infinity. */
+  get backlogPosition(): number {
+    return this.broadcast.backlog.firstPosition;
+  }
+
   /** Counter that changes whenever the replica counts or a watched backlog may have changed. */
   get replicationVersion(): number {
     return (this.broadcast.replicaTracker?.version ?? 0) + (this.broadcast.progressTracker?.version ?? 0);
@@ -408,5 +425,10 @@ export class Node {
   /** Called before an origin is evicted or expires, so that its slot can be reused. */
   onOriginRemoved(origin: Origin): void {
     this.broadcast.onOriginRemoved(origin);
+  }
+
+  /** Called after the log has evicted a message of this node. */
+  onOwnMessageEvicted(own: Origin, evicted: PositionedMessage): void {
+    this.broadcast.backlog.onEvicted(own, evicted);
   }
 }

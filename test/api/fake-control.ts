@@ -174,6 +174,8 @@ export class FakeControl implements NodeControl {
       simple: false,
       strategyName: 'mongering',
       retransmissionCount: 0,
+      backlogCount: 0,
+      isBackpressured: false,
       listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,

@@ -1,7 +1,7 @@
 // Helpers that start a node API server, connect a client, and inspect errors and streams.
 
 import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
-import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
+import { ErrorInfo, errorDetailsClientMiddleware, RetryInfo, RichClientError } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
 import { type ServeNodeOptions, serveNode } from '../../src/api/serve-node.js';
 import type { ListeningServer } from '../../src/api/server/listen.js';
@@ -58,7 +58,7 @@ export async function callError(call: Promise<unknown>): Promise<CallError> {
     (reason: unknown) => reason,
   );
   if (!(error instanceof ClientError)) throw error;
-  const infos = error instanceof RichClientError ? error.extra : [];
+  const infos = error instanceof RichClientError ? error.extra.filter(({ $type }) => $type !== RetryInfo.$type) : [];
   const [info] = infos;
   if (infos.length !== 1 || info?.$type !== ErrorInfo.$type)
     throw new Error(`${error.message} has ${infos.length} details`);

@@ -41,7 +41,10 @@ export interface SendOptions extends CallOptions {
   readonly requestId?: string | undefined;
   /** Number of nodes, including this node, that must store the rumor before the call returns. Default: 1. */
   readonly minReplicas?: number | undefined;
-  /** Maximum wait for `minReplicas`, in milliseconds. Default: 10,000. */
+  /**
+   * Maximum wait while the node's backlog is full, and then for `minReplicas`, in milliseconds. Default: 10,000 with
+   * `minReplicas`, and otherwise no limit.
+   */
   readonly timeout?: number | undefined;
 }
 
@@ -61,9 +64,9 @@ const MAX_PAGE_SIZE = 1_000;
 /** The largest page of ListMembers. A single page is a consistent view of the cluster. */
 const MAX_MEMBER_PAGE_SIZE = 10_000;
 
-/** Returns the request fields that make a send wait for replicas. */
-function toReplication(minReplicas: number, timeout: number) {
-  return minReplicas > 1 ? { minReplicas, timeout: toDuration(timeout) } : { minReplicas };
+/** Returns the request fields that control how long a send waits. */
+function toWaitFields(minReplicas: number, timeout = minReplicas > 1 ? DEFAULT_TIMEOUT_MS : undefined) {
+  return timeout === undefined ? { minReplicas } : { minReplicas, timeout: toDuration(timeout) };
 }
 
 /**
@@ -186,22 +189,16 @@ export class Node implements AsyncDisposable {
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
    *   also `TOO_FEW_PEERS` or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
-   *   or `INVALID_STATE` outside a cluster.
+   *   or `INVALID_STATE` outside a cluster. `BACKLOG_FULL` if the node's peers did not catch up within the timeout;
+   *   nothing was published, so retry after `metadata.retryAfterSeconds`.
    */
   send(
     payload: string | Uint8Array,
-    {
-      to = '',
-      topic = '',
-      requestId = '',
-      minReplicas = 0,
-      timeout = DEFAULT_TIMEOUT_MS,
-      ...options
-    }: SendOptions = {},
+    { to = '', topic = '', requestId = '', minReplicas = 0, timeout, ...options }: SendOptions = {},
   ): Promise<SendMessageResponse> {
     const content = payload instanceof Uint8Array ? { data: payload } : { text: payload };
     return this.rpc.sendMessage(
-      { ...content, topic, destination: to, requestId, ...toReplication(minReplicas, timeout) },
+      { ...content, topic, destination: to, requestId, ...toWaitFields(minReplicas, timeout) },
       options,
     );
   }
@@ -222,7 +219,7 @@ export class Node implements AsyncDisposable {
    */
   sendBatch(
     payloads: readonly string[] | readonly Uint8Array[],
-    { topic = '', requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendBatchOptions = {},
+    { topic = '', requestId = '', minReplicas = 0, timeout, ...options }: SendBatchOptions = {},
   ): Promise<BatchSendMessagesResponse> {
     // A string is also iterable, and each of its characters would become a message.
     if (!Array.isArray(payloads))
@@ -231,7 +228,7 @@ export class Node implements AsyncDisposable {
     const data = all.filter((payload) => payload instanceof Uint8Array);
     const texts = all.filter((payload): payload is string => !(payload instanceof Uint8Array));
     return this.rpc.batchSendMessages(
-      { texts, data, topic, requestId, ...toReplication(minReplicas, timeout) },
+      { texts, data, topic, requestId, ...toWaitFields(minReplicas, timeout) },
       options,
     );
   }

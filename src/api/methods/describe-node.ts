@@ -26,7 +26,7 @@ import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
-  const { log, strategyName, settings, cluster } = control.query((node) => node);
+  const { log, strategyName, settings, cluster, backlogCount, isBackpressured } = control.query((node) => node);
   return {
     ...getNodeIdentity(control),
     version,
@@ -41,6 +41,8 @@ export function describeNode(control: NodeControl, version: string): Node {
     currentTime: toTimestamp(control.wallTime(control.clock.now())),
     storage: describeStorage(control.storage),
     stalls: describeStalls(control),
+    backlogCount,
+    backlogFull: isBackpressured,
     membership: describeMembership(control),
     encrypted: control.info.isEncrypted === true,
   };

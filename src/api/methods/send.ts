@@ -23,6 +23,7 @@ import type {
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
 import { awaitRoute } from '../../node/control/await-route.js';
+import { withBackpressure } from '../../node/control/backpressure.js';
 import { awaitChange, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { formatOrigin, splitOrigin } from '../../text/origin.js';
@@ -47,8 +48,8 @@ export type PublishListener = (request: PublishRequest) => void;
 
 /**
  * Publishes the messages of API requests. Requests with the same request ID publish their messages only once. A call to
- * a newly started node waits until the node can assign rumor IDs. If the node has a data directory, the call also waits
- * until the messages have been persisted.
+ * a newly started node waits until the node can assign rumor IDs, and any call waits while the backlog is full. If the
+ * node has a data directory, the call also waits until the messages have been persisted.
  */
 export class MessageSender {
   /** The response for the last message of each request, by request ID. */
@@ -71,8 +72,8 @@ export class MessageSender {
 
   /**
    * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, INVALID_STATE,
-   * REQUEST_ID_REUSED, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw TOO_FEW_PEERS or
-   * TIMED_OUT.
+   * REQUEST_ID_REUSED, BACKLOG_FULL, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw
+   * TOO_FEW_PEERS or TIMED_OUT.
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     return this.submit({ ...request, messages: [readContent(request, this.context.isInCluster)] }, call);
@@ -87,7 +88,7 @@ export class MessageSender {
 
   /** Publishes a request and returns the response for its last message. */
   private submit(request: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
-    return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
+    return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call);
   }
 
   /** Publishes a request, unless it is a retry, and waits until `min_replicas` nodes have stored all its messages. */
@@ -100,7 +101,7 @@ export class MessageSender {
       // reuse an ID, and a course node that has the older message with that ID would be counted as a replica.
       await this.awaitReplicas(undefined, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
     }
-    const response = await this.publishOnce(request, call.signal);
+    const response = await this.publishOnce(request, call);
     const range = {
       origin: joinOrigin(response.origin, response.epoch ?? ''),
       firstId: response.id - messages.length + 1,
@@ -133,22 +134,25 @@ export class MessageSender {
     throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(range?.lastId ?? 0) });
   }
 
-  private publishOnce(submission: PublishRequest, signal: AbortSignal): Promise<SendMessageResponse> {
+  private publishOnce(submission: PublishRequest, call: CallContext): Promise<SendMessageResponse> {
     const { messages, destination, requestId } = submission;
-    if (requestId === '') return this.publish(submission, signal);
+    const wait = toWaitOptions(submission, call);
+    if (requestId === '') return this.publish(submission, wait, call.signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
     const text = messages.map(contentKey).join('\uD800');
     const content = destination === '' ? text : `${destination}\0${text}`;
     // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the
-    // server's shutdown signal instead of the call's signal.
+    // server's shutdown signal instead of the call's signal. Only the wait for the backlog ends with the first call,
+    // with an error that tells the retries to try again.
     return this.responses.getOrRun(requestId, content, () =>
-      this.publish(submission, this.context.shutdownSignal, { requestId, fingerprint: fingerprint(content) }),
+      this.publish(submission, wait, this.context.shutdownSignal, { requestId, fingerprint: fingerprint(content) }),
     );
   }
 
   /** Publishes the messages. If the node has storage, `request` is persisted with them to deduplicate retries. */
   private async publish(
     submission: PublishRequest,
+    wait: WaitOptions,
     signal: AbortSignal,
     request?: { readonly requestId: string; readonly fingerprint: number },
   ): Promise<SendMessageResponse> {
@@ -170,13 +174,16 @@ export class MessageSender {
     };
     // In real time, the batch must be one step, or a timer could publish a route rumor in the middle of it. Virtual
     // time does not advance here, so each message can be its own step, as it is in a replay of the network.
-    const published = control.clock.isVirtual
-      ? messages.map((_, index) => control.command((node) => publishAt(node, index)))
-      : control.command((node) => messages.map((_, index) => publishAt(node, index)));
-    const position = published.at(-1) as number;
-    const { origin, id } = summarize(this.context.log.at(position));
-    this.onPublish(submission);
-    const response = { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
+    const publishAll = (): SendMessageResponse => {
+      const published = control.clock.isVirtual
+        ? messages.map((_, index) => control.command((node) => publishAt(node, index)))
+        : control.command((node) => messages.map((_, index) => publishAt(node, index)));
+      const position = published.at(-1) as number;
+      const { origin, id } = summarize(this.context.log.at(position));
+      this.onPublish(submission);
+      return { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
+    };
+    const response = destination === '' ? await withBackpressure(control, publishAll, wait) : publishAll();
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return respondOnceSaved().catch((error: unknown) => {

@@ -127,6 +127,7 @@ function formatSummary(status: NodeStatus): string {
       'Replication',
       info.stalls.length === 0 ? 'no stalls' : `stalled for ${formatCount(info.stalls.length, 'origin')}`,
     ],
+    ['Backlog', formatBacklog(info)],
   ];
   return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : escapeName(value)}\n`).join('');
 }
@@ -146,6 +147,11 @@ function describeCluster({ cluster, encrypted, membership }: NodeInfo): (readonl
     ],
     ['Tags', formatTags(tags)],
   ];
+}
+
+function formatBacklog({ backlogCount, backlogFull }: NodeInfo): string {
+  if (backlogCount === 0) return 'none';
+  return `${formatCount(backlogCount, 'message')} that no reachable peer has${backlogFull ? ' (full; publishers wait)' : ''}`;
 }
 
 function formatPeers({ peerCount, peersByReachability: counts }: NodeStatus): string {

@@ -1,5 +1,6 @@
 // Records which rumors each neighbor has, like `tracker/progress.go` in etcd's raft. Backpressure, retention and the
-// handover before a stop all read this record.
+// handover before a stop all read this record. A report does not prove that a message is on the neighbor's disk, so
+// `min_replicas` asks for receipts in addition (replica-tracker.ts).
 //
 // The tracker learns from the packets that neighbors send anyway: Statuses, acknowledgments and tree entries. It
 // normally records only this node's own origin. While a `ProgressWatch` is open, it also polls the neighbors that are
@@ -37,7 +38,8 @@ export class ProgressTracker implements Timer {
   version = 0;
   /** For each tracked origin, the next ID that each neighbor has reported. */
   private readonly nextIds = new Map<Origin, Map<Peer, number>>();
-  private watches: readonly { readonly scope: ProgressScope }[] = [];
+  /** The open watches, by scope. */
+  private readonly watches = { own: new Set<ProgressWatch>(), all: new Set<ProgressWatch>() };
 
   constructor(
     private readonly parts: NodeComponents,
@@ -61,13 +63,26 @@ export class ProgressTracker implements Timer {
   }
 
   /** Returns the first ID of an origin that no reachable neighbor has. */
-  private replicatedEnd(origin: Origin): number {
+  replicatedEnd(origin: Origin): number {
     // Version vectors omit a stale origin, and neighbors decline its rumors.
     if (origin.isStale) return origin.nextId;
     let end = 1;
     for (const [peer, nextId] of this.nextIds.get(origin) ?? [])
       if (nextId > end && this.isReachable(this.parts.peers.find(peer))) end = nextId;
     return end;
+  }
+
+  /**
+   * Returns whether a reachable neighbor can receive an origin's retained rumors. A course node cannot skip rumors, so it
+   * never accepts another one once it is missing a rumor that this node has discarded.
+   */
+  hasRecipient(origin: Origin): boolean {
+    for (const neighbor of this.parts.peers.neighbors) {
+      if (!this.isReachable(neighbor)) continue;
+      if (neighbor.supports(Capability.history)) return true;
+      if ((this.nextIds.get(origin)?.get(neighbor.peer) ?? 1) >= origin.firstRetainedId) return true;
+    }
+    return false;
   }
 
   private isReachable(neighbor: Neighbor | undefined): boolean {
@@ -85,7 +100,11 @@ export class ProgressTracker implements Timer {
 
   /** The widest scope of the open watches. */
   private get scope(): ProgressScope {
-    return this.watches.some(({ scope }) => scope === 'all') ? 'all' : 'own';
+    return this.watches.all.size > 0 ? 'all' : 'own';
+  }
+
+  private get isWatched(): boolean {
+    return this.watches.own.size + this.watches.all.size > 0;
   }
 
   // Reports from neighbors.
@@ -100,18 +119,28 @@ export class ProgressTracker implements Timer {
     if (byPeer === undefined) this.nextIds.set(origin, (byPeer = new Map()));
     // A report says nothing about rumors that this node accepts later, even if their IDs are lower.
     const end = Math.min(nextId, origin.nextId);
-    if (this.watches.length > 0 && end > (byPeer.get(peer) ?? 1)) this.version++;
+    const previous = byPeer.get(peer) ?? 1;
+    // A course node has no disk, so it loses either all rumors or none. Any other decrease is a reordered Status.
+    if (end < previous && end > 1 && !peers.hasCapability(peer, Capability.bundles)) return;
+    if (this.isWatched && end > previous) this.version++;
     byPeer.set(peer, end);
   }
 
   /** Records the entries of a neighbor's version vector. */
   onStatus({ want: wants, scope }: Status, from: Peer): void {
-    if (scope.kind === 'all') for (const byPeer of this.nextIds.values()) byPeer.delete(from);
+    const omitted = scope.kind === 'all' ? new Set(this.originsIn(this.scope).map(({ name }) => name)) : undefined;
     for (const { identifier, nextId } of wants) {
+      omitted?.delete(identifier);
       // A neighbor declines an origin that it has already evicted or considers expired, so nothing is left to send.
       const isDeclined = nextId === DECLINED_ID && scope.kind === 'listed';
       this.record(from, identifier, isDeclined ? Number.POSITIVE_INFINITY : nextId);
     }
+    for (const name of omitted ?? []) this.record(from, name, 1);
+  }
+
+  /** Polls a neighbor about the backlog, if there is one, because fingerprints do not show which rumors it has. */
+  onFingerprints(from: Peer): void {
+    if (this.countBacklog('own') > 0) this.poll(this.originsIn('own'), from);
   }
 
   removePeer(peer: Peer): void {
@@ -130,15 +159,15 @@ export class ProgressTracker implements Timer {
    */
   watch(scope: ProgressScope): ProgressWatch {
     const { timers, now } = this.parts.context;
-    const watch = { scope };
-    this.watches = [...this.watches, watch];
+    const watch: ProgressWatch = { cancel: () => void this.watches[scope].delete(watch) };
     // Wait for the next event-loop iteration, or the poll would be sent before the rumors that it asks about.
-    timers.armBy(this, now + 1);
-    return { cancel: () => void (this.watches = this.watches.filter((each) => each !== watch)) };
+    if (this.watches[scope].size === 0) timers.armBy(this, now + 1);
+    this.watches[scope].add(watch);
+    return watch;
   }
 
   fire(now: number): void {
-    if (this.watches.length === 0) return;
+    if (!this.isWatched) return;
     const { context, peers } = this.parts;
     context.timers.arm(this, now + POLL_INTERVAL_MS);
     const behind = this.originsIn(this.scope).filter((each) => each.countMessagesFrom(this.replicatedEnd(each)) > 0);

@@ -3,6 +3,7 @@
 //
 // Most components are created on first use, because most nodes of a large emulated network are idle.
 
+import { Backlog } from '../delivery/backlog.js';
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { ProgressTracker } from '../delivery/progress-tracker.js';
@@ -44,6 +45,7 @@ export class Broadcast {
   routeRumors: RouteRumorTimer | undefined;
   /** Exists only if the node started without rumors and does not want the full history. */
   join: Join | undefined;
+  private ownBacklog: Backlog | undefined;
   private historyTracker: History | undefined;
   private rumorReceiver: RumorReceiver | undefined;
   private vectorReconciliation: Reconciliation | undefined;
@@ -75,8 +77,8 @@ export class Broadcast {
     const { outbox } = this.parts.context;
     if (content !== undefined && outbox.wants('client'))
       outbox.emit({ kind: 'client', content, destination: undefined });
-    if (content !== undefined) this.progressTracker ??= new ProgressTracker(this.parts, this);
     const rumor = this.parts.mode.issue(content, request);
+    if (rumor.kind === 'rumor') this.backlog.onPublished(rumor);
     this.delivery.onAccepted();
     this.strategy.onPublished(rumor);
   }
@@ -149,6 +151,7 @@ export class Broadcast {
     this.progressTracker?.onStatus(vector, from);
     this.replicaTracker?.onStatus(vector, from);
     const isReconciling = packet.kind === 'fingerprints' && peers.hasCapability(from, Capability.bundles);
+    if (isReconciling) this.progressTracker?.onFingerprints(from);
     if (isReconciling && !this.reconciliation.compare(packet.fingerprints, from)) return;
     if (vector.want.length > 0 || rumors.version > 0) return this.strategy.onStatus(vector, from);
     // Neither node has any rumors, so there is no need to create the strategy.
@@ -212,6 +215,10 @@ export class Broadcast {
 
   get progress(): ProgressTracker {
     return (this.progressTracker ??= new ProgressTracker(this.parts, this));
+  }
+
+  get backlog(): Backlog {
+    return (this.ownBacklog ??= new Backlog(this.parts, this.progress));
   }
 
   get replication(): ReplicaTracker {

@@ -158,7 +158,7 @@ export class MessageLog {
       this.bytes -= summary.size;
       this.releaseOldest();
       this.evicted?.push(entry);
-      this.listener?.onEvicted(summary);
+      this.listener?.onEvicted(entry, this.oldest - 1);
     }
   }
 
@@ -187,7 +187,7 @@ export interface AppendListener {
 
 interface EvictionListener {
   /** Called after an entry has been evicted from the log. */
-  onEvicted(entry: EntrySummary): void;
+  onEvicted(entry: LogEntry, position: number): void;
 }
 
 /**

@@ -25,6 +25,11 @@ export class MessageIndex {
     return this.pairs[at] === id ? this.pairs[at + 1] : undefined;
   }
 
+  /** Returns the position of the first message whose ID is at least `id`, or undefined if there is none. */
+  findFrom(id: number): number | undefined {
+    return this.pairs[2 * this.indexFrom(id) + 1];
+  }
+
   /** The position of the message with the lowest ID, or undefined if the index is empty. */
   get firstPosition(): number | undefined {
     return this.pairs[2 * this.evictedCount + 1];

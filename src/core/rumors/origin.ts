@@ -23,13 +23,14 @@ import {
   type Want,
   want,
 } from '../protocol/packet.js';
+import { HeldMessages, type PositionedMessage } from './held-messages.js';
 import type { MessageLog, RumorArchive } from './log.js';
 import { MessageIndex } from './message-index.js';
 
 /** The gap-free sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
-  /** The lowest ID that is in memory. Earlier messages have been evicted, but may still be in `archive`. */
+  /** The lowest ID that is in the log. Earlier messages have been evicted, but may still be in `held` or `archive`. */
   firstRecentId = 1;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined;
@@ -54,6 +55,8 @@ export class Origin {
   isStale = false;
   /** Set if a tombstone showed that the origin had rumors. The field is only declared, so that it takes no space. */
   declare wasRemoved?: true;
+  /** The evicted messages that no neighbor has yet. The field is only declared, so that it takes no space. */
+  declare private held?: HeldMessages | undefined;
   private messages = new MessageIndex();
   /** The newest rumor, if it is a route rumor with fields that `routeRumor` could not recreate. */
   private lastRoute: RouteRumor | undefined;
@@ -83,10 +86,14 @@ export class Origin {
 
   /** The lowest ID that can still be sent to peers, either from memory or from disk. */
   get firstRetainedId(): number {
-    const { archive, firstRecentId } = this;
-    return archive === undefined || firstRecentId === 1
-      ? firstRecentId
-      : Math.min(firstRecentId, archive.firstId(this.name));
+    const { archive, firstIdInMemory } = this;
+    return archive === undefined || firstIdInMemory === 1
+      ? firstIdInMemory
+      : Math.min(firstIdInMemory, archive.firstId(this.name));
+  }
+
+  private get firstIdInMemory(): number {
+    return this.held?.firstId ?? this.firstRecentId;
   }
 
   /** This origin's version vector entry. The same object is returned until `nextId` changes. */
@@ -112,11 +119,11 @@ export class Origin {
    */
   get(id: number): Rumor | undefined {
     if (id >= this.firstRecentId) return this.getRecent(id);
-    const next = this.findArchivedFrom(id);
+    const next = id >= this.firstIdInMemory ? this.held?.findFrom(id)?.message : this.findArchivedFrom(id);
     return next === undefined || next.id === id ? next : routeRumor(this.name, id);
   }
 
-  /** Like `get`, but returns undefined for a rumor that has been evicted from memory. */
+  /** Like `get`, but returns undefined for a rumor that the log has evicted. */
   getRecent(id: number): Rumor | undefined {
     if (id >= this.nextId || id < this.firstRecentId) return undefined;
     return this.findMessage(id) ?? (this.lastRoute?.id === id ? this.lastRoute : routeRumor(this.name, id));
@@ -182,6 +189,7 @@ export class Origin {
     this.archive?.startAt(this.name, nextId);
     this.messages = new MessageIndex();
     this.lastRoute = this.lostRange = undefined;
+    if (this.held !== undefined) this.held = undefined;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
@@ -203,7 +211,30 @@ export class Origin {
     this.freshness = freshness;
   }
 
-  /** Evicts all messages up to and including `id` from memory. */
+  /**
+   * Keeps the evicted messages from `firstId` on in memory, and discards the earlier ones. Call this method before
+   * `evictThrough` for each message that the log evicts.
+   */
+  holdFrom(firstId: number, evicted: PositionedMessage): void {
+    // A recovered message follows messages with higher IDs in the log, so it has been evicted together with them.
+    if (evicted.message.id < this.firstRecentId) return;
+    if (evicted.message.id < firstId) return void (this.held = undefined);
+    this.held ??= new HeldMessages(this.firstRecentId);
+    this.held.add(evicted);
+    this.held.discardBelow(firstId);
+  }
+
+  /**
+   * Returns the log position of the first retained message whose ID is at least `id`, or Infinity if there is none.
+   * Returns 0 if that message is only on disk, where its position is not indexed.
+   */
+  positionFrom(id: number): number {
+    const firstId = Math.max(id, this.firstRetainedId);
+    if (firstId < this.firstIdInMemory) return 0;
+    return this.held?.findFrom(firstId)?.position ?? this.messages.findFrom(firstId) ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Removes all messages up to and including `id` from the index, because the log has evicted them. */
   evictThrough(id: number): void {
     this.firstRecentId = Math.max(this.firstRecentId, id + 1);
     if (this.lostRange !== undefined && this.lostRange.from < this.firstRecentId) {
@@ -218,10 +249,10 @@ export class Origin {
     return this.messages.listFrom(id).map((position) => this.messageAt(position));
   }
 
-  /** Returns the number of retained messages whose IDs are at least `id`. Every ID that is only on disk counts. */
+  /** Returns the number of retained messages whose IDs are at least `id`. Evicted route rumors count too. */
   countMessagesFrom(id: number): number {
-    const archived = id < this.firstRecentId ? this.firstRecentId - Math.max(id, this.firstRetainedId) : 0;
-    return archived + this.messages.countFrom(id);
+    const evicted = id < this.firstRecentId ? this.firstRecentId - Math.max(id, this.firstRetainedId) : 0;
+    return evicted + this.messages.countFrom(id);
   }
 
   /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */

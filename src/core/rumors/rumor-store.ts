@@ -31,6 +31,7 @@ import {
   want,
 } from '../protocol/packet.js';
 import { isValidName } from '../protocol/validation.js';
+import type { PositionedMessage } from './held-messages.js';
 import {
   type AppendListener,
   type DataLossScope,
@@ -39,7 +40,7 @@ import {
   type RestoredOrigin,
   type RestoredState,
 } from './log.js';
-import { type EntrySummary, type LogEntry, summarize } from './log-entry.js';
+import { type LogEntry, summarize } from './log-entry.js';
 import type { MessageIndex } from './message-index.js';
 import { Origin } from './origin.js';
 import { discoveredPoolSize, type Introducers, OriginQuota } from './origin-quota.js';
@@ -393,9 +394,13 @@ export class RumorStore {
     return recent;
   }
 
-  /** Evicts a rumor from its origin after the log has evicted it. Peers can then get the rumor only from disk. */
-  onEvicted({ kind, origin, id }: EntrySummary): void {
-    if (kind === 'rumor') this.find(origin)?.evictThrough(id);
+  /** Evicts a rumor from its origin after the log has evicted it. The listener may hold this node's own rumors. */
+  onEvicted(entry: LogEntry, position: number): void {
+    if (entry.kind === 'gap' || entry.message.kind !== 'rumor') return;
+    const { message } = entry;
+    const origin = this.find(message.origin);
+    if (origin?.name === this.context.origin) this.listener.onOwnMessageEvicted(origin, { message, position });
+    origin?.evictThrough(message.id);
   }
 
   /** Restores the tombstones and then all other origins, each with the peer that introduced it if that is known. */
@@ -520,6 +525,8 @@ export class RumorStore {
 export interface OriginListener {
   /** Called before an origin is removed. The listener must discard all state that is stored under the origin's slot. */
   onOriginRemoved(origin: Origin): void;
+  /** Called after the log has evicted a message of this node, and before its origin does. */
+  onOwnMessageEvicted(own: Origin, evicted: PositionedMessage): void;
 }
 
 /** The part of `Mode` that concerns stored origins. Times are Unix milliseconds. */

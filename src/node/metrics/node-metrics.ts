@@ -25,6 +25,7 @@ export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): v
   addMessages(metrics, control);
   addPeerMetrics(metrics, control);
   addMemberMetrics(metrics, control);
+  addBacklog(metrics, control);
   addStalls(metrics, control);
   addLog(metrics, control);
   addLimitMetrics(metrics, control.limits);
@@ -212,6 +213,17 @@ function addMemberMetrics(metrics: MetricRegistry, control: NodeControl): void {
   if (membership === undefined) return;
   for (const reason of MEMBER_CHANGE_REASONS) countChange({ reason }, 0);
   control.onEvent(new Set(['member']), (event) => event.kind === 'member' && countChange({ reason: event.reason }));
+}
+
+function addBacklog(metrics: MetricRegistry, control: NodeControl): void {
+  metrics.gauge(
+    { name: 'peerster_backlog_messages', help: "Number of the node's own messages that no reachable neighbor has." },
+    () => control.query(({ backlogCount }) => backlogCount),
+  );
+  metrics.gauge(
+    { name: 'peerster_backlog_full', help: '1 while publishers wait because the backlog is full, otherwise 0.' },
+    () => control.query(({ isBackpressured }) => Number(isBackpressured)),
+  );
 }
 
 function addStalls(metrics: MetricRegistry, control: NodeControl): void {

@@ -155,6 +155,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
   attach(host: StorageHost): void {
     this.host = host;
+    this.store.getFirstKeptPosition = () => host.query((node) => node.backlogPosition);
     this.peersTimer.start();
   }
 

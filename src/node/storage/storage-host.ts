@@ -12,6 +12,8 @@ export interface StorageHost {
    * closing.
    */
   step(act: (node: Node) => void): void;
+  /** Reads the node's state without running a step. */
+  query<T>(read: (node: Node) => T): T;
   /** Returns the address of a configured peer as the user wrote it, either `ip:port` or `host:port`. */
   nameOf(peer: Peer): string;
   /** Returns the configured host names as `host:port`, including names that do not resolve at the moment. */

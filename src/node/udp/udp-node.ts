@@ -303,6 +303,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private makeStorageHost(): StorageHost {
     return {
       step: (act) => this.closing.aborted || this.runOrDefer(act),
+      query: (read) => this.query(read),
       nameOf: (peer) => this.configuredPeers.nameOf(peer),
       hostnames: () => this.configuredPeers.hostnames(),
       requestFlush: () => this.flushScheduler.requestFlush(),

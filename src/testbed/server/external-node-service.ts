@@ -100,6 +100,8 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     version: '',
     cluster: '',
     stalls: [],
+    backlogCount: 0,
+    backlogFull: false,
     membership: undefined,
     encrypted: false,
     newestOffset: BigInt(log.end),

@@ -69,6 +69,7 @@ export class StorageHarness {
     });
     this.storage.attach({
       step: (act) => act(this.node.node),
+      query: (read) => read(this.node.node),
       nameOf: ({ host, port }) => `${host}:${port}`,
       requestFlush() {},
       onSaved() {},

@@ -929,6 +929,10 @@ export interface Node {
     | undefined;
   /** The offset of the newest message in the log, or 0 if the node has not accepted any message. */
   newestOffset: bigint;
+  /** The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have. */
+  backlogCount: number;
+  /** True while SendMessage and BatchSendMessages wait because the backlog has reached its limit. */
+  backlogFull: boolean;
 }
 
 /** A summary of a node's view of its cluster. The member counts include the node itself. */
@@ -1018,7 +1022,10 @@ export interface SendMessageRequest {
    * rumors.
    */
   minReplicas: number;
-  /** Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline. */
+  /**
+   * Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
+   * replicas. If unset, the call waits until its deadline.
+   */
   timeout:
     | Duration
     | undefined;
@@ -1071,7 +1078,10 @@ export interface BatchSendMessagesRequest {
    * and its direct peers. If 0 or 1, the call does not wait for peers.
    */
   minReplicas: number;
-  /** Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline. */
+  /**
+   * Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
+   * replicas. If unset, the call waits until its deadline.
+   */
   timeout: Duration | undefined;
 }
 
@@ -3043,6 +3053,8 @@ function createBaseNode(): Node {
     encrypted: false,
     currentTime: undefined,
     newestOffset: 0n,
+    backlogCount: 0,
+    backlogFull: false,
   };
 }
 
@@ -3107,6 +3119,12 @@ export const Node: MessageFns<Node> = {
         throw new globalThis.Error("value provided for field message.newestOffset of type uint64 too large");
       }
       writer.uint32(200).uint64(message.newestOffset);
+    }
+    if (message.backlogCount !== 0) {
+      writer.uint32(208).uint32(message.backlogCount);
+    }
+    if (message.backlogFull !== false) {
+      writer.uint32(216).bool(message.backlogFull);
     }
     return writer;
   },
@@ -3268,6 +3286,22 @@ export const Node: MessageFns<Node> = {
             message.newestOffset = reader.uint64() as bigint;
             continue;
           }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.backlogCount = reader.uint32();
+            continue;
+          }
+          case 27: {
+            if (tag !== 216) {
+              break;
+            }
+
+            message.backlogFull = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3330,6 +3364,16 @@ export const Node: MessageFns<Node> = {
         : isSet(object.newest_offset)
         ? BigInt(object.newest_offset)
         : 0n,
+      backlogCount: isSet(object.backlogCount)
+        ? globalThis.Number(object.backlogCount)
+        : isSet(object.backlog_count)
+        ? globalThis.Number(object.backlog_count)
+        : 0,
+      backlogFull: isSet(object.backlogFull)
+        ? globalThis.Boolean(object.backlogFull)
+        : isSet(object.backlog_full)
+        ? globalThis.Boolean(object.backlog_full)
+        : false,
     };
   },
 
@@ -3389,6 +3433,12 @@ export const Node: MessageFns<Node> = {
     if (message.newestOffset !== 0n) {
       obj.newestOffset = message.newestOffset.toString();
     }
+    if (message.backlogCount !== 0) {
+      obj.backlogCount = Math.round(message.backlogCount);
+    }
+    if (message.backlogFull !== false) {
+      obj.backlogFull = message.backlogFull;
+    }
     return obj;
   },
 
@@ -3429,6 +3479,8 @@ export const Node: MessageFns<Node> = {
     message.newestOffset = (object.newestOffset !== undefined && object.newestOffset !== null)
       ? BigInt(object.newestOffset)
       : 0n;
+    message.backlogCount = object.backlogCount ?? 0;
+    message.backlogFull = object.backlogFull ?? false;
     return message;
   },
 };
@@ -11506,6 +11558,9 @@ export const NodeServiceDefinition = {
      * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
      * waits until that many nodes have the message.
      *
+     * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+     * of its reachable peers. Without `timeout` and without a deadline, this wait has no time limit.
+     *
      * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
      * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
      * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
@@ -11524,6 +11579,8 @@ export const NodeServiceDefinition = {
      *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+     *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
      * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
      *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
      *   `replicaCount`, `id`.
@@ -11540,9 +11597,9 @@ export const NodeServiceDefinition = {
      * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
      * than SendMessage. To send a private message, use SendMessage.
      *
-     * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
-     * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
-     * peers can lose part of a large batch.
+     * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
+     * as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
+     * retransmitted, so peers can lose part of a large batch.
      *
      * Errors:
      *
@@ -11556,6 +11613,8 @@ export const NodeServiceDefinition = {
      * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
      *   that would have no ID.
+     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+     *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
      * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
      *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
      *   `replicaCount`, and `id`, the ID of the last message.
@@ -12007,6 +12066,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
    * waits until that many nodes have the message.
    *
+   * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+   * of its reachable peers. Without `timeout` and without a deadline, this wait has no time limit.
+   *
    * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
    * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
@@ -12025,6 +12087,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, `id`.
@@ -12037,9 +12101,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
    * than SendMessage. To send a private message, use SendMessage.
    *
-   * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
-   * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
-   * peers can lose part of a large batch.
+   * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
+   * as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
+   * retransmitted, so peers can lose part of a large batch.
    *
    * Errors:
    *
@@ -12053,6 +12117,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, and `id`, the ID of the last message.
@@ -12392,6 +12458,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
    * waits until that many nodes have the message.
    *
+   * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+   * of its reachable peers. Without `timeout` and without a deadline, this wait has no time limit.
+   *
    * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
    * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
    * In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
@@ -12410,6 +12479,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, `id`.
@@ -12422,9 +12493,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
    * than SendMessage. To send a private message, use SendMessage.
    *
-   * The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
-   * does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
-   * peers can lose part of a large batch.
+   * The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
+   * as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
+   * retransmitted, so peers can lose part of a large batch.
    *
    * Errors:
    *
@@ -12438,6 +12509,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, and `id`, the ID of the last message.

@@ -83,6 +83,8 @@ export class LogStore {
   full: PeersterError | undefined;
   /** Called each time that a write fails because the disk is full. */
   onFull: () => void = () => {};
+  /** Returns the position from which retention must keep all messages, because no neighbor has some of them. */
+  getFirstKeptPosition: () => number = () => Number.POSITIVE_INFINITY;
   /**
    * Position below which all messages are saved and keep their positions after a crash. Readers see only these
    * messages.
@@ -334,7 +336,12 @@ export class LogStore {
     this.savedEnd = group.endPosition;
     this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
-    this.segments.removeOld(group.segment.number, this.groups.at(-1)?.end ?? 0, this.options.now());
+    this.segments.removeOld(
+      group.segment.number,
+      this.groups.at(-1)?.end ?? 0,
+      this.options.now(),
+      this.getFirstKeptPosition,
+    );
     for (const { onSaved } of group.waiters) onSaved(undefined);
     this.flush();
   }
@@ -574,11 +581,13 @@ class SegmentList {
    *
    * @param saved Number of the newest segment that is on disk.
    * @param newestBytes Size of the newest segment.
+   * @param getFirstKeptPosition Returns the position from which all messages are kept regardless of the limits.
    */
-  removeOld(saved: number, newestBytes: number, now: number): void {
+  removeOld(saved: number, newestBytes: number, now: number, getFirstKeptPosition: () => number): void {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     for (let next = this.segments[1]; next !== undefined && next.number <= saved; next = this.segments[1]) {
       if (this.finishedBytes + newestBytes <= bytes && now - next.at <= age) break;
+      if (getFirstKeptPosition() < next.position) break;
       this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
     }
     if (saved === this.lastNumber) this.removeNext();

@@ -10,6 +10,7 @@ import { LIMITS } from '../../../core/protocol/limits.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
+import { withBackpressure } from '../../../node/control/backpressure.js';
 import type { NodeInfo } from '../../../node/control/node-control.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import { checkLinksCanChange, isSelfOrganizing } from '../../scenario/membership.js';
@@ -430,7 +431,10 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const external = this.externalNode(index);
     if (external !== undefined) return wait(() => external.publish(text));
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
-    const { id } = this.act(index, (node) => summarize(node.log.at(node.publish(text))));
+    const publish = (): number => this.act(index, (node) => summarize(node.log.at(node.publish(text))).id);
+    // Create a control only if the call must wait, because most nodes of a large network never need one.
+    const control = this.node(index).isBackpressured ? this.control(index) : undefined;
+    const id = control === undefined ? publish() : await wait(() => withBackpressure(control, publish));
     if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());
     return id;
   }

@@ -102,6 +102,7 @@ export class LogDisks {
     if (open === undefined) return;
     open.storage.attach({
       step: (act) => act(this.host.node(index)), // Storage callbacks already run within a step of the node.
+      query: (read) => read(this.host.node(index)),
       nameOf: () => NEIGHBOR,
       // A flush never has to be requested, because the simulator flushes after every step. Scheduling an extra step
       // here would make the run depend on whether a client reads the log.

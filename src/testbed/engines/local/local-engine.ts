@@ -7,6 +7,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
+import { withBackpressure } from '../../../node/control/backpressure.js';
 import { processMemory } from '../../../node/process-memory.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { openUdpNode } from '../../../node/udp/open-udp-node.js';
@@ -142,7 +143,8 @@ class LocalInstance implements NodeInstance {
 
   async publish(text: string): Promise<number> {
     await this.control.ready(this.crashed.signal);
-    const { id } = this.control.command((node) => summarize(node.log.at(node.publish(text))));
+    const publish = (): number => this.control.command((node) => summarize(node.log.at(node.publish(text))).id);
+    const id = await withBackpressure(this.control, publish);
     await this.control.storage?.saved();
     this.reportAccepted(); // Report the message now, so that a subsequent convergence check includes it.
     return id;

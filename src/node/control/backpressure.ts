@@ -1,0 +1,53 @@
+// Makes publishers wait while the node's backlog is full (see core/delivery/backlog.ts).
+
+import type { Node } from '../../core/node.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import type { WaitOptions } from './change-notifier.js';
+import type { NodeControl } from './node-control.js';
+
+/** Time after which a refused publisher should try again, in seconds. */
+const RETRY_AFTER_SECONDS = 1;
+
+/**
+ * Calls `publish` as soon as the backlog is below its limit. The check and the call happen at the same instant, so
+ * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
+ *
+ * @param wait The conditions that end the wait early. By default, the wait has no time limit.
+ * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED, or the error of `publish`.
+ */
+export async function withBackpressure<T>(
+  control: Pick<NodeControl, 'clock' | 'command' | 'query' | 'until'>,
+  publish: () => T,
+  { timeout = Number.POSITIVE_INFINITY, signal, armDeadline }: Partial<WaitOptions> = {},
+): Promise<T> {
+  if (control.query(hasSpace)) return publish();
+  const { clock } = control;
+  const expired = new AbortController();
+  const expire = (): void => {
+    clock.requestPause?.();
+    expired.abort();
+  };
+  const ended = signal === undefined ? expired.signal : AbortSignal.any([expired.signal, signal]);
+  const watch = control.command(({ progress }) => progress.watch('own'));
+  const cleanups = [clock.after(timeout, expire), armDeadline?.(expire), clock.beginWait(), () => watch.cancel()];
+  try {
+    while (!control.query(hasSpace)) await control.until(hasSpace, ended);
+  } catch (error) {
+    throw ended.aborted && error === ended.reason ? control.query(backlogFullError) : error;
+  } finally {
+    for (const cleanup of cleanups) cleanup?.();
+  }
+  return publish();
+}
+
+function hasSpace(node: Node): boolean {
+  return !node.isBackpressured;
+}
+
+function backlogFullError({ backlogCount }: Node): PeersterError {
+  return new PeersterError(
+    'BACKLOG_FULL',
+    `nothing was published because no neighbor has received this node's last ${backlogCount} messages yet; retry later, or publish more slowly`,
+    { backlogCount: String(backlogCount), retryAfterSeconds: String(RETRY_AFTER_SECONDS) },
+  );
+}
