@@ -210,7 +210,7 @@ export class Node {
 
   /**
    * Publishes a message to all nodes. Call this method only when `isSettled` is true, and start a request only
-   * when `isBackpressured` is false.
+   * when `hasFullBacklog` is false.
    *
    * @param message A text, or the result of `createContent`.
    * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
@@ -385,7 +385,7 @@ export class Node {
   }
 
   /** Whether publishers must wait until a neighbor has received more of the backlog. */
-  get isBackpressured(): boolean {
+  get hasFullBacklog(): boolean {
     return this.broadcast.backlog.isFull;
   }
 

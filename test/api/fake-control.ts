@@ -175,7 +175,7 @@ export class FakeControl implements NodeControl {
       strategyName: 'mongering',
       retransmissionCount: 0,
       backlogCount: 0,
-      isBackpressured: false,
+      hasFullBacklog: false,
       listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,

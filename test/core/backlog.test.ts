@@ -56,16 +56,16 @@ describe('ProgressTracker', () => {
 describe('Backlog', () => {
   test('is full at a quarter of the log entries, until any one neighbor catches up', () => {
     const harness = open().publish(...texts(4));
-    expect(harness.node.isBackpressured).toBe(false);
-    expect(harness.publish('fifth').node.isBackpressured).toBe(true);
-    expect(harness.receive(b, vector('Me', 2)).node.isBackpressured).toBe(false);
+    expect(harness.node.hasFullBacklog).toBe(false);
+    expect(harness.publish('fifth').node.hasFullBacklog).toBe(true);
+    expect(harness.receive(b, vector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
   test('is full at a quarter of the log bytes', () => {
     const harness = open({ maxLogBytes: 4_000 }).publish('x'.repeat(600), 'x'.repeat(399));
-    expect(harness.node.isBackpressured).toBe(false);
-    expect(harness.publish('x').node.isBackpressured).toBe(true);
-    expect(harness.receive(a, vector('Me', 2)).node.isBackpressured).toBe(false);
+    expect(harness.node.hasFullBacklog).toBe(false);
+    expect(harness.publish('x').node.hasFullBacklog).toBe(true);
+    expect(harness.receive(a, vector('Me', 2)).node.hasFullBacklog).toBe(false);
   });
 
   test('keeps an own message that the traffic of other origins pushes out of the log', () => {
@@ -87,14 +87,14 @@ describe('Backlog', () => {
   test('does not stop a node whose neighbors have become unreachable', () => {
     const harness = open().publish(...texts(5));
     harness.run((node) => node.progress.watch('own'));
-    expect(harness.wait(9_000).node.isBackpressured).toBe(true);
-    expect(harness.wait(2_000).node.isBackpressured).toBe(false);
+    expect(harness.wait(9_000).node.hasFullBacklog).toBe(true);
+    expect(harness.wait(2_000).node.hasFullBacklog).toBe(false);
     expect(harness.publish(...texts(30)).node.backlogCount).toBe(20);
   });
 
   test('does not wait for a course node that is missing discarded messages', () => {
     const harness = new NodeHarness({ settings: { maxLogEntries: 20 } }).publish(...texts(30));
     expect(harness.receive(a, vector()).node.progress.hasReachableNeighbor).toBe(true);
-    expect(harness.node.isBackpressured).toBe(false);
+    expect(harness.node.hasFullBacklog).toBe(false);
   });
 });

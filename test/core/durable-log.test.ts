@@ -15,7 +15,7 @@ import {
   treeStatus,
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, MessageLog } from '../../src/core/rumors/log.js';
-import { type LogEntry } from '../../src/core/rumors/log-entry.js';
+import { type LogEntry, summarize } from '../../src/core/rumors/log-entry.js';
 import { entryAt, textOf } from '../support/messages.js';
 import { FakeDurableLog, privateEntry, restoreEntries, rumorEntry } from './fake-durable-log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
@@ -196,7 +196,7 @@ describe('restored logs', () => {
 
   test('log entries restored from disk are evicted before newer entries, in log order', () => {
     const evicted: number[] = [];
-    const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => evicted.push(id) });
+    const log = new MessageLog(3, 1_000, { onEvicted: (entry) => evicted.push(summarize(entry).id) });
     log.restore(restoreEntries(10, [entry(1), privateEntry('Ann', 'to Bob'), entry(3), entry(4)]));
     log.attach(new FakeDurableLog());
     expect([log.oldest, log.next, entryAt(log, 11).text, log.seek(0, { kind: 'private' })]).toEqual([

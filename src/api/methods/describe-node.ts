@@ -26,7 +26,7 @@ import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
-  const { log, strategyName, settings, cluster, backlogCount, isBackpressured } = control.query((node) => node);
+  const { log, strategyName, settings, cluster, backlogCount, hasFullBacklog } = control.query((node) => node);
   return {
     ...getNodeIdentity(control),
     version,
@@ -42,7 +42,7 @@ export function describeNode(control: NodeControl, version: string): Node {
     storage: describeStorage(control.storage),
     stalls: describeStalls(control),
     backlogCount,
-    backlogFull: isBackpressured,
+    backlogFull: hasFullBacklog,
     membership: describeMembership(control),
     encrypted: control.info.isEncrypted === true,
   };

@@ -41,7 +41,7 @@ export async function withBackpressure<T>(
 }
 
 function hasSpace(node: Node): boolean {
-  return !node.isBackpressured;
+  return !node.hasFullBacklog;
 }
 
 function backlogFullError({ backlogCount }: Node): PeersterError {

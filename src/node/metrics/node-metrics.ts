@@ -222,7 +222,7 @@ function addBacklog(metrics: MetricRegistry, control: NodeControl): void {
   );
   metrics.gauge(
     { name: 'peerster_backlog_full', help: '1 while publishers wait because the backlog is full, otherwise 0.' },
-    () => control.query(({ isBackpressured }) => Number(isBackpressured)),
+    () => control.query(({ hasFullBacklog }) => Number(hasFullBacklog)),
   );
 }
 
