@@ -128,6 +128,27 @@ export const MUTANTS = [
     replace: '',
     testFile: 'test/core/peers.test.ts',
   },
+  {
+    name: 'only-copy-is-evicted-from-memory',
+    file: 'src/core/delivery/backlog.ts',
+    find: 'own.holdFrom(firstKeptId, evicted);',
+    replace: '',
+    testFile: 'test/core/backlog.test.ts',
+  },
+  {
+    name: 'only-copy-is-deleted-from-disk',
+    file: 'src/node/storage/log/log-store.ts',
+    find: 'if (getFirstKeptPosition() < next.position) break;',
+    replace: '',
+    testFile: 'test/node/storage/backlog.test.ts',
+  },
+  {
+    name: 'publishers-never-wait',
+    file: 'src/node/control/backpressure.ts',
+    find: 'return !node.hasFullBacklog;',
+    replace: 'return true;',
+    testFile: 'test/testbed/server/backpressure.test.ts',
+  },
 
   // Authentication and integrity.
   {
