@@ -43,6 +43,24 @@ describe('ScenarioRunner', () => {
     },
   );
 
+  test.each(['emulated', 'local'] as const)('a workload waits for backpressure on the %s engine', async (engine) => {
+    const { report } = await run(
+      `
+nodes: 2
+topology: line
+links: {delay: 20 ms}
+settings: {maxLogEntries: 20, antiEntropy: 100 ms}
+warmUp: 500 ms
+workload: {from: n1, every: 1 ms, messages: 40}
+assert: noneLost
+`,
+      engine,
+    );
+    expect(report).toMatchObject({ rumors: 40, deliveries: 40 });
+    // Each group of five messages waits for a round trip.
+    expect(report.completion).toBeGreaterThanOrEqual(7 * 40);
+  });
+
   test.each(['', 'storage: {retentionSize: 4 kB}', 'cluster: test'])(
     'assertions other than delivered accept the gaps that a node reports (%s)',
     async (extra) => {
