@@ -122,6 +122,50 @@ test('a peer cannot prevent a node from publishing by advertising rumors that it
   expect(node.publish('x').log).toEqual(['Me 1 x']);
 });
 
+describe('a restarted node whose earlier rumors return slowly', () => {
+  const COUNT = 20;
+
+  /** Delivers one earlier rumor every three seconds, so that the recovery takes a minute. */
+  function returnRumors(node: NodeHarness, firstId: number, beforeEach?: () => void): NodeHarness {
+    for (let id = firstId; id <= COUNT; id++) {
+      node.receive(a, vector('Me', COUNT + 1)).wait(3_000);
+      beforeEach?.();
+      node.receive(a, rumor('Me', id, 'earlier'));
+    }
+    return node.wait(200);
+  }
+
+  test('assigns no ID until it has all the rumors that its peer has reported', () => {
+    const node = recoveringNode();
+    returnRumors(node, 1, () => expect(node.node.isSettled).toBe(false));
+    expect(node.node.isSettled).toBe(true);
+    expect(node.publish('new').log.at(-1)).toBe(`Me ${COUNT + 1} new`);
+  });
+
+  test('republishes a message only after it has all the rumors that its peer has reported', () => {
+    const node = returnRumors(recoveringNode().wait(200).publish('mine'), 2);
+    expect(node.log.filter((entry) => entry.endsWith('mine'))).toEqual(['Me 1 mine', `Me ${COUNT + 1} mine`]);
+  });
+
+  test('republishes a message that it published after the recovery had stalled', () => {
+    const node = recoveringNode()
+      .receive(a, vector('Me', COUNT + 1))
+      .wait(10_000)
+      .publish('mine');
+    expect(returnRumors(node, 2).log.at(-1)).toBe(`Me ${COUNT + 1} mine`);
+  });
+
+  test('reports no name conflict', () => {
+    expect(returnRumors(recoveringNode(), 1).takeEvents('name-conflict')).toEqual([]);
+  });
+
+  test('stops waiting if a running node with the same name stays ahead', () => {
+    const node = recoveringNode();
+    for (let id = 1; id <= 100; id++) node.receive(a, vector('Me', id + 5), rumor('Me', id, 'not mine')).wait(100);
+    expect(node.node.isSettled).toBe(true);
+  });
+});
+
 describe('name conflict detection', () => {
   const hasNameConflict = (node: NodeHarness) => node.takeEvents('name-conflict').length > 0;
 

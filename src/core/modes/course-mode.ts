@@ -112,11 +112,13 @@ export class CourseMode implements Mode {
       this.parts.rumors.log.durable?.onConflict();
       this.recovery?.onConflict(rumor.id);
     } else this.recovery?.onOwnRumorReceived(rumor.id);
-    // Rumors of a previous run arrive soon after the first contact with a peer, and without long pauses.
+    // Rumors of a previous run that no trusted peer has reported arrive soon after the first contact with a peer, and
+    // without long pauses.
     const { now, outbox } = this.parts.context;
     const { firstStatusAt = now } = this;
     const pause = now - Math.max(firstStatusAt, this.lastRecoveredAt);
-    if (now - firstStatusAt <= MAX_RECOVERY_TIME_MS && pause <= MAX_RECOVERY_GAP_MS) this.lastRecoveredAt = now;
+    const isTimely = now - firstStatusAt <= MAX_RECOVERY_TIME_MS && pause <= MAX_RECOVERY_GAP_MS;
+    if (isTimely || this.recovery?.wasUsed(rumor.id) === true) this.lastRecoveredAt = now;
     else if (outbox.wants('name-conflict')) outbox.emit({ kind: 'name-conflict', rumor, from });
   }
 

@@ -7,6 +7,9 @@
 //    message under a new ID.
 // 3. Confirmed. All IDs are final, so a forged rumor cannot make the node republish its messages.
 //
+// Returning the earlier rumors takes longer the more there are. The node therefore neither settles nor republishes while
+// it makes progress toward the ID that a trusted peer has reported.
+//
 // A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
 // Status cannot exhaust the ID space.
 
@@ -49,6 +52,13 @@ export class SequenceRecovery implements Timer {
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
   private claimedNextId: number;
   /**
+   * The ID below which all IDs are known to be in use, according to the data directory or a trusted peer. Only reports
+   * until `unconfirmedUntil` count, so that a running node with the same name cannot prolong the recovery forever.
+   */
+  private usedEnd: number;
+  /** This node's next ID when it last made progress toward `usedEnd`, and that time in monotonic milliseconds. */
+  private progress: { readonly nextId: number; readonly at: number };
+  /**
    * The first ID that this node assigned while it was still unknown which IDs it had used before restarting, or 0 if
    * there is none. Any ID from this value through `unconfirmedTo` may therefore be a duplicate.
    */
@@ -83,7 +93,8 @@ export class SequenceRecovery implements Timer {
     this.isSettled = !start.mustWait || settings.idRecoveryTimeout === 0;
     this.startedAt = context.now;
     this.restoredNextId = start.nextOwnId;
-    this.claimedNextId = start.nextOwnId;
+    this.claimedNextId = this.usedEnd = start.nextOwnId;
+    this.progress = { nextId: this.nextId, at: context.now };
     if (this.isSettled) rumors.skipOwnIds(start.nextOwnId);
     else
       context.timers.arm(
@@ -92,9 +103,19 @@ export class SequenceRecovery implements Timer {
       );
   }
 
-  fire(): void {
-    if (this.isSettled) this.reissue();
+  fire(now: number): void {
+    const { idRecoveryTimeout } = this.settings;
+    if (this.nextId > this.progress.nextId) this.progress = { nextId: this.nextId, at: now };
+    const givesUpAt = this.progress.at + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
+    if (this.wasUsed(this.nextId) && now < givesUpAt)
+      this.context.timers.arm(this, Math.min(now + idRecoveryTimeout, givesUpAt));
+    else if (this.isSettled) this.reissue();
     else this.settle();
+  }
+
+  /** Returns whether an ID is known to have been used before this node started. */
+  wasUsed(id: number): boolean {
+    return id < this.usedEnd;
   }
 
   /** Whether recovery has finished, so that this object can be discarded. */
@@ -108,7 +129,7 @@ export class SequenceRecovery implements Timer {
   }
 
   onIssued(id: number): void {
-    if (this.isFinal) return;
+    if (this.isConfirmed || (this.isFinal && !this.wasUsed(id))) return;
     if (this.unconfirmedFrom === 0) this.unconfirmedFrom = id;
     this.unconfirmedTo = id;
   }
@@ -124,8 +145,12 @@ export class SequenceRecovery implements Timer {
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
+    if (isTrusted && now <= this.unconfirmedUntil && reportedNextId > Math.max(this.usedEnd, this.nextId)) {
+      this.usedEnd = reportedNextId;
+      this.progress = { nextId: this.nextId, at: now };
+    }
     const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
-    if (isTrusted && status.scope.kind === 'all' && isComplete) this.confirm();
+    if (isTrusted && status.scope.kind === 'all' && isComplete && !this.wasUsed(this.nextId)) this.confirm();
     if (!this.isSettled && !this.isBehind && status.scope.kind !== 'listed') this.settle();
   }
 
@@ -204,8 +229,8 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * Extends the startup wait, up to a limit, because peers are still returning rumors that this node published before
-   * it restarted.
+   * Extends the startup wait because peers are still returning rumors that this node published before it restarted.
+   * The extension is limited, because it also applies to rumors that no trusted peer has reported.
    */
   private extendWait(): void {
     const { idRecoveryTimeout } = this.settings;
@@ -217,7 +242,7 @@ export class SequenceRecovery implements Timer {
 
   /**
    * Schedules the republishing of messages whose IDs were already in use. Each new conflict postpones it, so that all
-   * conflicts are handled together. The total delay is limited, because a peer may report rumors that it never sends.
+   * conflicts are handled together. Beyond a limit, only progress toward `usedEnd` postpones it further.
    */
   private reissueSoon(): void {
     const { now, timers } = this.context;
@@ -244,7 +269,7 @@ export class SequenceRecovery implements Timer {
 }
 
 /**
- * Maximum time that a restarted node waits for peers to return its earlier rumors, as a multiple of
+ * Maximum time that a restarted node waits without progress for peers to return its earlier rumors, as a multiple of
  * `idRecoveryTimeout`. Peers get the same amount of time to report ID conflicts.
  */
 const MAX_TIMEOUT_FACTOR = 25;

@@ -253,7 +253,8 @@ export const SETTING_DEFINITIONS = {
       'Time that a node waits at startup for a Status from a peer before assigning its first rumor ID. ' +
       'The Status shows which IDs the node used before it restarted. ' +
       'A node without peers does not wait. ' +
-      'The node waits up to 25 times as long if it is recovering earlier rumors or its log may have lost data. ' +
+      'The node waits up to 25 times as long if its log may have lost data. ' +
+      'If a peer has earlier rumors of the node, it waits until they have arrived, or none has arrived for 25 times this value. ' +
       'Higher values make ID reuse less likely, but delay the first message if no peer replies. ' +
       'Set to 0 to disable the wait.',
     default: 200,
