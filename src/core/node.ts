@@ -34,6 +34,7 @@ import type { DropReason } from './protocol/events.js';
 import { declineLink, isLinkPacket, type LinkPacket } from './protocol/link-packet.js';
 import {
   Capability,
+  isHistorySearch,
   isRumor,
   isStatusPacket,
   type Packet,
@@ -127,6 +128,8 @@ export class Node {
     // The packets of membership must not make their sender a peer.
     if (isLinkPacket(packet)) return membership ? membership.overlay.receive(packet, from) : this.decline(packet, from);
     if (packet.kind === 'members') return membership ? membership.onUpdate(packet, from) : 'wrong-mode';
+    if (membership !== undefined && isHistorySearch(packet) && !parts.peers.has(from))
+      return broadcast.history.receiveUnlinked(packet.history, from);
     if (membership?.overlay.isStray(from) === true) return 'unsolicited';
     parts.peers.onPacket(from, packet, bytes);
     broadcast.routeRumors?.onPacketReceived();

@@ -1,6 +1,7 @@
 import type { Mode } from '../mode.js';
 import type { Peers } from '../peers/peers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
+import type { Packet } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
 import type { LocalVersionVector } from '../rumors/version-vector.js';
@@ -26,4 +27,6 @@ export interface NodeComponents {
   readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined;
   /** Opens and closes links to other nodes. Undefined if the host does not let strategies choose their neighbors. */
   readonly connections: Connections | undefined;
+  /** Sends a packet to an address that need not be a peer. The caller must rule out amplification. */
+  sendUnmetered(packet: Packet, to: Peer): void;
 }

@@ -1,10 +1,11 @@
-// Decides which addresses a member dials (J8 to J11 in docs/reference/protocol.md). There are five reasons to dial:
+// Decides which addresses a member dials (J8 to J11 in docs/reference/protocol.md). There are six reasons to dial:
 //
 //   Fixed peers   A configured peer has no link.
 //   Joining       The node has no link, or the user has asked it to join an address.
 //   Redirects     A full member that the node cannot reach otherwise has suggested other members.
 //   Growth        The node has fewer than `minNeighbors` healthy links. Random choices give a graph of small diameter.
 //   Healing       A seed or a lost member is unreachable. It may be on the other side of a partition.
+//   History       A member retains rumors that the node needs and that its neighbors have discarded.
 //
 // A node that does not choose its neighbors dials only fixed peers.
 
@@ -124,6 +125,14 @@ export class NeighborSelection {
   /** Dials the member that is said to have this node's name, because its own refusal proves that it is running. */
   onNameRefused({ redirects }: Dial, [holder]: readonly string[]): void {
     if (holder !== undefined && redirects === 0) this.dial(contactAt(holder), { redirects: 1, isUrgent: false });
+  }
+
+  /** Starts an essential handshake with a member, unless it has a link or a handshake. Returns whether it did. */
+  insistOn({ address, epoch }: MemberRecord): boolean {
+    const peer = this.links.findByEpoch(epoch) === undefined ? this.table.connections.open(address) : undefined;
+    if (peer === undefined || this.dialer.find(peer) !== undefined) return false;
+    this.dial(contactAt(address, epoch), { flags: HandshakeFlag.essential });
+    return true;
   }
 
   onLinkUp(): void {

@@ -111,6 +111,28 @@ export class Overlay implements LinkStateListener, Timer {
     return this.selection.hasReached(address);
   }
 
+  /** Dials a member, even if both nodes have enough neighbors. The link may be shed like any other. */
+  requestLink(member: MemberRecord): void {
+    if (!this.isLeaving && this.selection.insistOn(member)) this.wake();
+  }
+
+  /** Returns the reachable members that this node may dial, including those that are neighbors already. */
+  listDialable(): readonly MemberRecord[] {
+    const { self, reachable } = this.table;
+    return self.choosesNeighbors ? reachable.filter(({ choosesNeighbors }) => choosesNeighbors) : [];
+  }
+
+  neighborOf(epoch: string): Peer | undefined {
+    return this.links.findByEpoch(epoch)?.peer;
+  }
+
+  /** Whether the node has a link, and no reachable member lists a neighbor that is not reachable yet. */
+  get knowsAllMembers(): boolean {
+    const records = [this.table.self, ...this.table.reachable];
+    const epochs = new Set(records.map(({ epoch }) => epoch));
+    return this.links.count > 0 && records.every(({ neighbors }) => neighbors.every((epoch) => epochs.has(epoch)));
+  }
+
   private startChoosing(): void {
     if (!this.table.self.choosesNeighbors && !this.isLeaving) this.table.update({ choosesNeighbors: true });
     this.wake();

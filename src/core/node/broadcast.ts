@@ -12,6 +12,7 @@ import { AntiEntropy } from '../dissemination/anti-entropy.js';
 import type { DisseminationFactory } from '../dissemination/built-in-strategies.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import { Reconciliation } from '../dissemination/reconciliation.js';
+import type { Membership } from '../membership/membership.js';
 import type { PublishedRequest } from '../mode.js';
 import type { Neighbor } from '../peers/neighbor.js';
 import type { Content } from '../protocol/content.js';
@@ -29,7 +30,7 @@ import {
 } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Origin } from '../rumors/origin.js';
-import { type MemberGraph, RouteRumorTimer } from '../unicast/routing-table.js';
+import { RouteRumorTimer } from '../unicast/routing-table.js';
 import { History } from './history.js';
 import { Join } from './join.js';
 import { RumorReceiver } from './rumor-receiver.js';
@@ -53,7 +54,7 @@ export class Broadcast {
   constructor(
     private readonly parts: NodeComponents,
     readonly factory: DisseminationFactory,
-    private readonly node: { readonly membership: MemberGraph | undefined },
+    private readonly node: { readonly membership: Membership | undefined },
   ) {}
 
   /** Starts gossiping. The replies to the first Statuses show whether this node's name has been used before. */
@@ -225,11 +226,11 @@ export class Broadcast {
     return (this.replicaTracker ??= new ReplicaTracker(this.parts, this));
   }
 
-  private get history(): History {
+  get history(): History {
     return (this.historyTracker ??= new History(this.parts, this));
   }
 
-  get membership(): MemberGraph | undefined {
+  get membership(): Membership | undefined {
     return this.node.membership;
   }
 }

@@ -6,7 +6,8 @@
 //
 // 1. Query. The node repeatedly asks all neighbors for the missing ID and for their history starts. The wait ends as
 //    soon as the rumor arrives. The phase ends after `historyTimeout`, or when every neighbor has discarded the ID. It
-//    lasts longer while a neighbor still offers the ID.
+//    lasts longer while a neighbor still offers the ID. With membership, it also lasts until the other members have
+//    been asked (history-search.ts).
 // 2. Fetch. The node asks the neighbors with later rumors to send from wherever their history starts at that moment.
 //    It then skips to the lowest start and logs a gap. The start and the first rumors travel together, so the node
 //    makes progress even if the start moves faster than a round trip.
@@ -18,6 +19,7 @@
 import type { NodeComponents } from '../delivery/components.js';
 import type { Delivery } from '../delivery/delivery.js';
 import { describeHistory, solicitStatus } from '../delivery/statuses.js';
+import type { Membership } from '../membership/membership.js';
 import type { Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import type { GapReason } from '../protocol/events.js';
@@ -36,6 +38,7 @@ import type { Timer } from '../protocol/timers.js';
 import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
+import { HistorySearch, type Search } from './history-search.js';
 import { JoinOrder } from './join-order.js';
 
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
@@ -52,6 +55,8 @@ interface Wait {
   dueAt: number;
   /** The latest answer of each neighbor. */
   readonly answers: Map<Peer, Answer>;
+  /** The search among the other members, which starts when no neighbor offers the missing ID. */
+  search: Search | undefined;
 }
 
 interface Answer extends HistoryRange {
@@ -68,6 +73,7 @@ export class History implements Timer {
   private nextPeer = 0;
   /** Exists only while a cluster node is joining with recent history. */
   private joinOrder: JoinOrder | undefined;
+  private memberSearch: HistorySearch | undefined;
   /** The value of `RumorStore.version` at the last call of `release`. */
   private releasedVersion = -1;
 
@@ -80,7 +86,20 @@ export class History implements Timer {
     if (kind === 'list') this.onList(after, age, from);
     else if (kind === 'query') this.onQuery(ranges, from);
     else if (kind === 'fetch') for (const range of ranges) this.onFetch(range, from);
-    else for (const range of ranges) this.onAnswer(range, from, kind === 'start');
+    else {
+      this.memberSearch?.onOffer(ranges, from);
+      for (const range of ranges) this.onAnswer(range, from, kind === 'start');
+    }
+  }
+
+  /**
+   * Handles a query or an offer from a member that is not a neighbor. The reply to a query has no rumors and is hardly
+   * larger than the query, so the sender need not prove its address.
+   */
+  receiveUnlinked({ kind, ranges }: HistoryMessage, from: Peer): void {
+    if (kind === 'offer') return this.memberSearch?.onOffer(ranges, from);
+    const offers = ranges.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
+    this.parts.sendUnmetered(historyPacket('offer', offers, this.parts.vector.capabilities), from);
   }
 
   /** Skips an origin's rumors below `wantedId`, which the node does not want. `from` has reported that they exist. */
@@ -222,6 +241,7 @@ export class History implements Timer {
       fetchingSince: undefined,
       dueAt: now,
       answers: new Map(),
+      search: undefined,
     };
     this.waits.set(origin, wait);
     timers.armBy(this, now);
@@ -256,15 +276,26 @@ export class History implements Timer {
     const sources = answers.filter((answer) => isSource(answer, wait));
     const isOffered = reasonOf(wait) === 'unavailable' && answers.some((answer) => covers(answer, wait.missingId));
     if (sources.length === 0) this.waits.delete(wait.origin);
-    else if (isOffered && now - wait.openedAt < MAX_TIMEOUT_FACTOR * historyTimeout) wait.fetchingSince = undefined;
+    else if (isOffered && now - wait.openedAt < MAX_TIMEOUT_FACTOR * historyTimeout)
+      wait.fetchingSince = wait.search = undefined;
     else if (wait.fetchingSince !== undefined) {
       const isReady = sources.every(({ isFetched }) => isFetched) && !this.awaitsEarlierEpoch(wait);
       if (isReady || now - wait.fetchingSince >= historyTimeout) this.finish(wait, sources);
     } else if (sources.length >= peers.count || now - wait.openedAt >= historyTimeout) {
+      if (!this.searchMembers(wait, sources)) return;
       for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
       wait.fetchingSince = wait.dueAt = now;
       context.timers.armBy(this, now);
     }
+  }
+
+  /** Starts or continues a wait's search among the other members. Returns whether the search is over. */
+  private searchMembers(wait: Wait, sources: readonly Answer[]): boolean {
+    const { membership } = this.node;
+    if (membership === undefined) return true;
+    this.memberSearch ??= new HistorySearch(this.parts, membership.overlay);
+    wait.search ??= this.memberSearch.start(this.requestFor(wait));
+    return this.memberSearch.conclude(wait.search, lowestStartOf(sources), wait.answers);
   }
 
   private awaitsEarlierEpoch(wait: Wait): boolean {
@@ -318,8 +349,7 @@ export class History implements Timer {
     const witness = sources.find(({ isFetched, peer }) => isFetched && this.isTrusted(peer));
     if (witness === undefined) return;
     // A lower start needs no evidence, because it only makes the gap smaller.
-    const lowest = sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
-    this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowest, witness);
+    this.skip(wait, reasonOf(wait) === 'declined' ? wait.wantedId : lowestStartOf(sources), witness);
     if (this.nextIdOf(wait.origin) > wait.missingId) this.announce([wait.origin]);
   }
 
@@ -361,11 +391,16 @@ export class History implements Timer {
 /** The parts of `Broadcast` that `History` uses. */
 interface HistoryHost {
   readonly delivery: Delivery;
+  readonly membership: Membership | undefined;
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
 
 function reasonOf({ wantedId, missingId }: Wait): GapReason {
   return wantedId > missingId ? 'declined' : 'unavailable';
+}
+
+function lowestStartOf(sources: readonly Answer[]): number {
+  return sources.reduce((id, { firstId }) => Math.min(id, firstId), Number.POSITIVE_INFINITY);
 }
 
 function covers({ firstId, nextId }: HistoryRange, id: number): boolean {

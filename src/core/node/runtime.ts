@@ -1,7 +1,7 @@
 // The state that all components of a node share, and the outbox through which they send.
 //
-// Invariant: every packet is sent through `NodeRuntime.send`, which enforces the amplification limit and delays packets
-// that depend on data that is not durable yet.
+// Invariant: every packet is sent through `NodeRuntime`, which delays packets that depend on data that is not durable
+// yet. `send` also enforces the amplification limit.
 
 import type { NodeComponents } from '../delivery/components.js';
 import { StallDetector } from '../delivery/stall-detector.js';
@@ -157,9 +157,13 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   send(outgoing: Packet, to: Peer): boolean {
     const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
-    if (isAllowed) (this.gate ?? this.host).send(packet, to);
+    if (isAllowed) this.sendUnmetered(packet, to);
     if (isAllowed && isRumor(packet)) this.peers.onRumorSent(to);
     return isAllowed;
+  }
+
+  sendUnmetered(packet: Packet, to: Peer): void {
+    (this.gate ?? this.host).send(packet, to);
   }
 
   get overheadBytes(): number | undefined {

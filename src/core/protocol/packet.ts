@@ -528,6 +528,11 @@ export function historyPacket(
   return { kind: 'history', history: { kind, ranges, after, age }, status: status([], LISTED_ORIGINS, capabilities) };
 }
 
+/** Returns whether a packet asks for history starts or reports them. Members exchange such packets without a link. */
+export function isHistorySearch(packet: Packet): packet is Packet & { readonly kind: 'history' } {
+  return packet.kind === 'history' && (packet.history.kind === 'query' || packet.history.kind === 'offer');
+}
+
 export function fingerprintPacket(fingerprints: Fingerprints, capabilities: number): StatusContent {
   return { kind: 'fingerprints', fingerprints, status: status([], LISTED_ORIGINS, capabilities) };
 }

@@ -1,0 +1,208 @@
+// Finds the members that retain history that a node's neighbors have discarded (H9 in docs/reference/protocol.md).
+//
+// A member has only a few neighbors, and what a member retains depends on its limits, its disk and the history that it
+// declined. Before a node skips rumors, it therefore asks the other members for their history starts. These queries
+// need no link. The node then links to the member with the lowest start, which `History` treats like any neighbor.
+//
+// The searches that are waiting at the same time share a `Sweep`, so that one datagram covers many origins.
+
+import type { NodeComponents } from '../delivery/components.js';
+import type { Overlay } from '../membership/overlay.js';
+import type { Peer } from '../protocol/context.js';
+import type { MemberRecord } from '../protocol/member.js';
+import { type HistoryRange, historyPacket, MAX_HISTORY_RANGES } from '../protocol/packet.js';
+import type { Timer } from '../protocol/timers.js';
+
+/** The search for the lowest history start of one origin. */
+export interface Search {
+  /** The query, whose `firstId` is the missing ID. */
+  readonly request: HistoryRange;
+  /** The epochs of the members that have reported a start but have not supplied the rumors. */
+  readonly excluded: Set<string>;
+  /** Whether a member has the missing ID, or all members have answered or timed out. */
+  isAnswered: boolean;
+  best: { readonly member: MemberRecord; readonly firstId: number } | undefined;
+  /** Time by which the best member must have answered as a neighbor, in monotonic milliseconds. */
+  linkDeadline: number | undefined;
+}
+
+/** One pass over all members. Times are monotonic milliseconds. */
+interface Sweep {
+  /** The unanswered searches by origin. */
+  readonly searches: Map<string, Search>;
+  /** The epochs of the members that have been queued. */
+  readonly seen: Set<string>;
+  queue: MemberRecord[];
+  readonly queries: Set<Query>;
+  /** Time at which a member was last queued. The sweep waits for missing member records for `historyTimeout` more. */
+  grewAt: number;
+}
+
+/** A member that is being asked. */
+interface Query {
+  readonly member: MemberRecord;
+  readonly deadline: number;
+  /** The origins for which the member has not answered yet. */
+  readonly origins: Set<string>;
+  /** The address to which the query was last sent. */
+  peer: Peer | undefined;
+}
+
+/** Runs the searches of one member. Created on first use. */
+export class HistorySearch implements Timer {
+  /** The searches of the next sweep by origin. */
+  private queued = new Map<string, Search>();
+  private sweep: Sweep | undefined;
+  /** The member that was last chosen for a link, and the earliest time at which another member may be chosen. */
+  private chosen = { epoch: '', until: 0 };
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly overlay: Overlay,
+  ) {}
+
+  start(request: HistoryRange): Search {
+    return this.enqueue({ request, excluded: new Set(), isAnswered: false, best: undefined, linkDeadline: undefined });
+  }
+
+  /**
+   * Returns whether no other member can supply older rumors than the neighbors. If a member can, links to that member.
+   *
+   * @param lowestId The lowest history start among the neighbors.
+   * @param answers The neighbors that have answered.
+   */
+  conclude(search: Search, lowestId: number, answers: ReadonlyMap<Peer, unknown>): boolean {
+    const { best, request } = search;
+    if (!search.isAnswered) return false;
+    if (best === undefined || best.firstId >= lowestId) return true;
+    const { now } = this.parts.context;
+    const { epoch } = best.member;
+    const peer = this.overlay.neighborOf(epoch);
+    const hasAnswered = peer !== undefined && answers.has(peer);
+    // If the member had the missing ID, the sweep ended early, and the remaining members must still be asked.
+    if (hasAnswered && best.firstId > request.firstId) return true;
+    if (hasAnswered || now >= (search.linkDeadline ?? Number.POSITIVE_INFINITY)) {
+      search.excluded.add(epoch);
+      this.enqueue(Object.assign(search, { isAnswered: false, best: undefined, linkDeadline: undefined }));
+      return false;
+    }
+    if (now >= this.chosen.until) this.chosen = { epoch, until: now + LINK_INTERVAL_MS };
+    if (this.chosen.epoch !== epoch) return false;
+    search.linkDeadline ??= now + LINK_TIMEOUT_FACTOR * this.parts.settings.historyTimeout;
+    this.overlay.requestLink(best.member);
+    return false;
+  }
+
+  /** Records a member's history starts. Does nothing unless the member is being asked. */
+  onOffer(ranges: readonly HistoryRange[], from: Peer): void {
+    const { sweep } = this;
+    const query = [...(sweep?.queries ?? [])].find(({ peer }) => peer === from);
+    if (sweep === undefined || query === undefined) return;
+    const { member, origins } = query;
+    for (const { origin, firstId, nextId } of ranges) {
+      const search = sweep.searches.get(origin);
+      if (!origins.delete(origin) || search === undefined || search.excluded.has(member.epoch)) continue;
+      const missingId = search.request.firstId;
+      if (nextId <= missingId || firstId >= (search.best?.firstId ?? Number.POSITIVE_INFINITY)) continue;
+      search.best = { member, firstId };
+      if (firstId <= missingId) this.end(sweep, search);
+    }
+    if (origins.size === 0) this.endQuery(sweep, query);
+    this.proceed(sweep);
+  }
+
+  /** Starts the next sweep, or repeats the unanswered queries of the current sweep. */
+  fire(now: number): void {
+    if (this.sweep === undefined) {
+      this.sweep = { searches: this.queued, seen: new Set(), queue: [], queries: new Set(), grewAt: now };
+      this.queued = new Map();
+    }
+    const { sweep } = this;
+    const { context, rumors, settings } = this.parts;
+    context.timers.arm(this, now + Math.min(RETRY_INTERVAL_MS, settings.historyTimeout / MIN_ATTEMPTS));
+    for (const search of sweep.searches.values())
+      if (rumors.nextIdOf(search.request.origin) !== search.request.firstId) this.end(sweep, search);
+    for (const query of sweep.queries)
+      if (now >= query.deadline || !this.send(sweep, query)) this.endQuery(sweep, query);
+    this.proceed(sweep);
+  }
+
+  private enqueue(search: Search): Search {
+    const { timers, now } = this.parts.context;
+    this.queued.set(search.request.origin, search);
+    if (this.sweep === undefined) timers.armBy(this, now);
+    return search;
+  }
+
+  /** Asks further members while the window has room, and ends the sweep if no member is left. */
+  private proceed(sweep: Sweep): void {
+    const { context, settings } = this.parts;
+    const { searches, queries } = sweep;
+    const window = Math.ceil(MAX_DATAGRAMS_IN_FLIGHT / Math.ceil(searches.size / MAX_HISTORY_RANGES));
+    while (searches.size > 0 && queries.size < window) {
+      const member = this.nextMember(sweep);
+      if (member === undefined) break;
+      const deadline = context.now + settings.historyTimeout;
+      const query = { member, deadline, origins: new Set(searches.keys()), peer: undefined };
+      if (this.send(sweep, query)) queries.add(query);
+    }
+    const mayGrow = (): boolean =>
+      context.now < sweep.grewAt + settings.historyTimeout && !this.overlay.knowsAllMembers;
+    if (searches.size > 0 && (queries.size > 0 || mayGrow())) return;
+    for (const search of searches.values()) this.end(sweep, search);
+    for (const query of queries) this.endQuery(sweep, query);
+    this.sweep = undefined;
+    context.timers.arm(this, this.queued.size > 0 ? context.now : Number.POSITIVE_INFINITY);
+  }
+
+  /** Returns the next member to ask. Members that became known during the sweep follow the others. */
+  private nextMember(sweep: Sweep): MemberRecord | undefined {
+    if (sweep.queue.length === 0) {
+      // The nearest members are listed first, and the queue is emptied from its end.
+      sweep.queue = this.overlay
+        .listDialable()
+        .filter(({ epoch }) => !sweep.seen.has(epoch))
+        .reverse();
+      for (const { epoch } of sweep.queue) sweep.seen.add(epoch);
+      if (sweep.queue.length > 0) sweep.grewAt = this.parts.context.now;
+    }
+    return sweep.queue.pop();
+  }
+
+  /** Sends the unanswered part of a query. Returns false if nothing is left to ask, or the address is unusable. */
+  private send({ searches }: Sweep, query: Query): boolean {
+    const { connections, vector } = this.parts;
+    const requests = [...query.origins].flatMap((origin) => searches.get(origin)?.request ?? []);
+    if (requests.length === 0) return false;
+    query.peer = this.overlay.neighborOf(query.member.epoch) ?? connections?.open(query.member.address);
+    if (query.peer === undefined) return false;
+    for (let first = 0; first < requests.length; first += MAX_HISTORY_RANGES) {
+      const packet = historyPacket('query', requests.slice(first, first + MAX_HISTORY_RANGES), vector.capabilities);
+      this.parts.sendUnmetered(packet, query.peer);
+    }
+    return true;
+  }
+
+  private end({ searches }: Sweep, search: Search): void {
+    search.isAnswered = true;
+    searches.delete(search.request.origin);
+  }
+
+  private endQuery({ queries }: Sweep, query: Query): void {
+    queries.delete(query);
+    if (query.peer !== undefined) this.overlay.release(query.peer);
+  }
+}
+
+/** Maximum number of unanswered query datagrams. Each answer makes room for the next member's query. */
+const MAX_DATAGRAMS_IN_FLIGHT = 32;
+
+/** Interval at which an unanswered query is repeated, in milliseconds, and the minimum number of attempts. */
+const RETRY_INTERVAL_MS = 250;
+const MIN_ATTEMPTS = 4;
+
+/** Minimum interval between links to different members, in milliseconds. One link usually serves many searches. */
+const LINK_INTERVAL_MS = 1_000;
+
+/** Time allowed for the three round trips of a handshake and a query, as a multiple of `historyTimeout`. */
+const LINK_TIMEOUT_FACTOR = 3;

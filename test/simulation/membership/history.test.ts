@@ -1,0 +1,78 @@
+// Simulates joiners whose neighbors have discarded history that other members retain (H9 in docs/reference/protocol.md).
+
+import { describe, expect, test } from 'vitest';
+import type { Settings } from '../../../src/core/protocol/settings.js';
+import { entryAt } from '../../support/messages.js';
+import { replayHint, seeds } from '../../support/seeds.js';
+import { EmulatedCluster } from './emulated-cluster.js';
+
+const NODES = 20;
+const MESSAGES = 60;
+const RETAINED = 10;
+
+/** Returns a cluster in which only the added members, whose indexes follow `NODES`, retain more than `RETAINED`. */
+async function publishHistory(seed: number, added: readonly number[], isEncrypted = false): Promise<EmulatedCluster> {
+  const cluster = new EmulatedCluster({ seed, nodes: NODES, isEncrypted, settings: { maxLogEntries: RETAINED } });
+  cluster.run(5_000);
+  for (const maxLogEntries of added) await addMember(cluster, { maxLogEntries });
+  cluster.run(5_000);
+  cluster.runPublishing(6_000, MESSAGES, [1]);
+  cluster.run(2_000);
+  return cluster;
+}
+
+function addMember({ network }: EmulatedCluster, settings: Partial<Settings>): Promise<number> {
+  return network.add({ name: `n${network.names.length}`, settings });
+}
+
+/** Returns the gaps in a node's log as `first-last`, and the number of messages. */
+function historyOf({ network }: EmulatedCluster, node: number): { gaps: string[]; messages: number } {
+  const { log } = network.node(node);
+  const entries = Array.from({ length: log.end }, (_, position) => entryAt(log, position));
+  const gaps = entries.flatMap(({ gap }) => (gap === undefined ? [] : [`${gap.firstId}-${gap.lastId}`]));
+  return { gaps, messages: entries.length - gaps.length };
+}
+
+describe('a joiner whose neighbors have discarded history', () => {
+  test.each([false, true])('fetches it from the only member that retains it (encrypted: %s)', async (isEncrypted) => {
+    for (const seed of seeds(3)) {
+      const cluster = await publishHistory(seed, [1_000], isEncrypted);
+      const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
+      cluster.run(10_000);
+      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: [], messages: MESSAGES });
+      expect(cluster.failureReportsSince(0), replayHint(seed)).toEqual([]);
+    }
+  });
+
+  test('skips only what no member retains', async () => {
+    for (const seed of seeds(3)) {
+      const cluster = await publishHistory(seed, [20, 40, 30]);
+      const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
+      cluster.run(10_000);
+      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: ['1-20'], messages: 40 });
+    }
+  });
+
+  test('skips without a timeout if all members answer, and makes none of them a peer', async () => {
+    for (const seed of seeds(3)) {
+      const cluster = await publishHistory(seed, []);
+      const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
+      cluster.run(4_000);
+      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: ['1-50'], messages: RETAINED });
+      for (const node of cluster.running)
+        expect(cluster.network.node(node).neighbors.length, replayHint(seed)).toBe(cluster.neighborsOf(node).length);
+    }
+  });
+
+  test('skips after a timeout if the member that retains it does not answer', async () => {
+    for (const seed of seeds(3)) {
+      const cluster = await publishHistory(seed, [1_000]);
+      await cluster.network.crash(NODES);
+      const joiner = await addMember(cluster, { maxLogEntries: 1_000 });
+      cluster.run(4_000);
+      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: [], messages: 0 });
+      cluster.run(10_000);
+      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: ['1-50'], messages: RETAINED });
+    }
+  });
+});
