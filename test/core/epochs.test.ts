@@ -243,3 +243,56 @@ test('the route to a node follows its latest epoch', () => {
   const node = member().receive(a, message(1, 1), message(1, 2)).receive(b, message(2, 1)).receive(a, message(1, 3));
   expect(node.node.routes.list()).toEqual([{ destination: 'Ann', nextHop: b, id: 1 }]);
 });
+
+describe('a node that is catching up with another origin', () => {
+  const BOB = joinOrigin('Bob', epoch(1));
+  const SECONDS = 400;
+
+  /** Runs `round` once a second, and delivers one of Bob's messages, which is either old or new, each time. */
+  function receiveFromBob(node: NodeHarness, isOld: boolean, round: () => void): void {
+    for (let id = 1; id <= SECONDS; id++) {
+      const publishedAt = VIRTUAL_EPOCH_MS + (isOld ? -1_000 : id * 1_000);
+      node.receive(
+        b,
+        rumorOrRoute(BOB, id, 'bob', { publishedAt, requestId: '', requestIndex: 0, previous: undefined }),
+      );
+      round();
+    }
+  }
+
+  const gapsOf = (node: NodeHarness): string[] => delivered(node).filter((text) => text.startsWith('gap'));
+  const history = (kind: 'offer' | 'start', run: number, firstId: number) =>
+    historyPacket(
+      kind,
+      [{ origin: ann(run), firstId, nextId: 9, publishedAt: VIRTUAL_EPOCH_MS - 100 + run }],
+      STANDARD_CAPABILITIES,
+    );
+
+  test.each([true, false])('waits for a previous epoch only while old messages arrive (old: %s)', (isOld) => {
+    const node = member().receive(a, message(2, 1, after(1, 3)));
+    receiveFromBob(node, isOld, () => answerPolls(node, ann(1), 4, 1));
+    expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-3']);
+  });
+
+  test.each([true, false])('waits for an offered message only while old messages arrive (old: %s)', (isOld) => {
+    const node = member();
+    receiveFromBob(node, isOld, () =>
+      node
+        .receive(a, history('start', 1, 5))
+        .receive(b, history('offer', 1, 1))
+        .wait(1_000),
+    );
+    expect(gapsOf(node)).toEqual(isOld ? [] : ['gap 1-4']);
+  });
+
+  test.each([true, false])('postpones a declined later epoch only while old messages arrive (old: %s)', (isOld) => {
+    const page = status(
+      [want(ann(1), 9), want(ann(2), 9)],
+      { kind: 'range', after: '', upTo: undefined },
+      STANDARD_CAPABILITIES,
+    );
+    const node = member({ settings: { joinHistory: 2 } }).receive(a, page);
+    receiveFromBob(node, isOld, () => node.receive(a, history('start', 1, 1), history('start', 2, 1)).wait(1_000));
+    expect(gapsOf(node)).toHaveLength(isOld ? 1 : 2);
+  });
+});

@@ -15,6 +15,7 @@ import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
+import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { OriginExpiry } from './origin-expiry.js';
@@ -26,9 +27,11 @@ interface HeldMessage {
   /** The origin of the previous epoch, and the message's description of that epoch. */
   readonly previous: string;
   readonly link: PreviousEpoch;
+  /** Time at which the wait began, in Unix milliseconds. */
+  readonly heldAt: number;
   /** This node's next ID for `previous` at the last poll. */
   nextId: number;
-  /** Number of polls that a neighbor has answered since `nextId` last changed. */
+  /** Number of polls that a neighbor has answered since `nextId` last changed, or the node was last catching up. */
   polls: number;
   /** The value of `polls` when a neighbor last reported that it is ahead on `previous`. */
   offeredAtPoll: number;
@@ -46,6 +49,8 @@ export class EpochOrder implements Timer {
   /** The held messages by origin, oldest first. */
   private readonly held = new Map<string, HeldMessage>();
   private checkedVersion = -1;
+  /** Exists only while messages are held. */
+  private catchUp: CatchUpMonitor | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -73,6 +78,7 @@ export class EpochOrder implements Timer {
       from,
       previous,
       link,
+      heldAt: this.parts.wallTime,
       nextId,
       polls: 0,
       offeredAtPoll: 0,
@@ -111,18 +117,20 @@ export class EpochOrder implements Timer {
   fire(now: number): void {
     // In a chain of held messages, only the oldest epoch is missing. The others wait for it.
     const waiting = [...this.held.values()].filter(({ previous }) => !this.held.has(previous));
-    for (const message of waiting) if (this.hasTimedOut(message)) this.giveUp(message);
+    const oldestAccepted = (this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log)).sample();
+    for (const message of waiting) if (this.hasTimedOut(message, oldestAccepted < message.heldAt)) this.giveUp(message);
     this.poll(waiting.filter(({ rumor }) => this.held.has(rumor.origin)));
     this.release();
     // If no message is waiting for a missing epoch, the remaining ones are forged and name each other.
     if (waiting.length === 0) this.held.clear();
     if (this.held.size > 0) this.parts.context.timers.arm(this, now + POLL_INTERVAL_MS);
+    else this.catchUp = undefined;
   }
 
   /** Counts the last poll and returns whether the wait is over. Unanswered polls do not count. */
-  private hasTimedOut(message: HeldMessage): boolean {
+  private hasTimedOut(message: HeldMessage, isCatchingUp: boolean): boolean {
     const nextId = this.nextIdOf(message.previous);
-    if (nextId !== message.nextId) Object.assign(message, { nextId, polls: 0, offeredAtPoll: 0 });
+    if (nextId !== message.nextId || isCatchingUp) Object.assign(message, { nextId, polls: 0, offeredAtPoll: 0 });
     else if (message.isPollAnswered) message.polls++;
     message.isPollAnswered = false;
     return message.polls - message.offeredAtPoll >= MAX_POLLS_WITHOUT_OFFER || message.polls >= MAX_POLLS;
@@ -170,9 +178,6 @@ export class EpochOrder implements Timer {
 const POLL_INTERVAL_MS = 1_000;
 /** Number of answered polls after which a node gives up if no neighbor has any of the missing messages. */
 const MAX_POLLS_WITHOUT_OFFER = 5;
-/**
- * Number of answered polls without progress after which a node gives up although a neighbor reports the messages. The
- * number is high because the neighbor may be busy sending a long backlog of other origins.
- */
+/** Number of answered polls without progress after which a node gives up although a neighbor reports the messages. */
 const MAX_POLLS = 300;
 const MAX_POLLED_PEERS = 64;

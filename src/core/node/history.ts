@@ -35,6 +35,7 @@ import {
   want,
 } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
+import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
 import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
@@ -49,6 +50,10 @@ interface Wait {
   /** The first ID that this node wants. It exceeds `missingId` only if the node declines older history. */
   readonly wantedId: number;
   readonly openedAt: number;
+  /** The value of `openedAt` in Unix milliseconds. */
+  readonly wallOpenedAt: number;
+  /** Time at which the node was last catching up with messages that are older than the wait, or else `openedAt`. */
+  busyAt: number;
   /** Start of the fetch phase, or undefined during the query phase. */
   fetchingSince: number | undefined;
   /** Time of the next round of requests. */
@@ -73,6 +78,8 @@ export class History implements Timer {
   private nextPeer = 0;
   /** Exists only while a cluster node is joining with recent history. */
   private joinOrder: JoinOrder | undefined;
+  /** Exists only while there are waits. */
+  private catchUp: CatchUpMonitor | undefined;
   private memberSearch: HistorySearch | undefined;
   /** The value of `RumorStore.version` at the last call of `release`. */
   private releasedVersion = -1;
@@ -238,6 +245,8 @@ export class History implements Timer {
       missingId,
       wantedId,
       openedAt: now,
+      wallOpenedAt: this.parts.wallTime,
+      busyAt: now,
       fetchingSince: undefined,
       dueAt: now,
       answers: new Map(),
@@ -254,6 +263,8 @@ export class History implements Timer {
    * then, it absorbs further offers, which would otherwise restart the queries after every step of a long catch-up.
    */
   fire(now: number): void {
+    const oldestAccepted = (this.catchUp ??= new CatchUpMonitor(this.parts.rumors.log)).sample();
+    for (const wait of this.waits.values()) if (oldestAccepted < wait.wallOpenedAt) wait.busyAt = now;
     const due = [...this.waits.values()].filter(({ dueAt }) => dueAt <= now);
     for (const wait of due) {
       if (this.nextIdOf(wait.origin) === wait.missingId) this.advance(wait);
@@ -261,7 +272,7 @@ export class History implements Timer {
       wait.dueAt = now + Math.min(ROUND_INTERVAL_MS, this.parts.settings.historyTimeout / MIN_ROUNDS);
     }
     this.ask(due.filter(({ origin }) => this.waits.has(origin)));
-    if (this.waits.size === 0) this.joinOrder = undefined;
+    if (this.waits.size === 0) this.joinOrder = this.catchUp = undefined;
     let next = Number.POSITIVE_INFINITY;
     for (const { dueAt } of this.waits.values()) next = Math.min(next, dueAt);
     this.parts.context.timers.arm(this, next);
@@ -276,11 +287,13 @@ export class History implements Timer {
     const sources = answers.filter((answer) => isSource(answer, wait));
     const isOffered = reasonOf(wait) === 'unavailable' && answers.some((answer) => covers(answer, wait.missingId));
     if (sources.length === 0) this.waits.delete(wait.origin);
-    else if (isOffered && now - wait.openedAt < MAX_TIMEOUT_FACTOR * historyTimeout)
+    else if (isOffered && now - wait.busyAt < MAX_TIMEOUT_FACTOR * historyTimeout)
       wait.fetchingSince = wait.search = undefined;
     else if (wait.fetchingSince !== undefined) {
-      const isReady = sources.every(({ isFetched }) => isFetched) && !this.awaitsEarlierEpoch(wait);
-      if (isReady || now - wait.fetchingSince >= historyTimeout) this.finish(wait, sources);
+      const awaitsEpoch = this.awaitsEarlierEpoch(wait);
+      const isReady = !awaitsEpoch && sources.every(({ isFetched }) => isFetched);
+      const since = awaitsEpoch ? Math.max(wait.fetchingSince, wait.busyAt) : wait.fetchingSince;
+      if (isReady || now - since >= historyTimeout) this.finish(wait, sources);
     } else if (sources.length >= peers.count || now - wait.openedAt >= historyTimeout) {
       if (!this.searchMembers(wait, sources)) return;
       for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
@@ -423,7 +436,8 @@ const MIN_ROUNDS = 4;
 
 /**
  * Maximum length of the query phase while a neighbor offers the missing ID, as a multiple of `historyTimeout`. Without
- * a limit, a neighbor that never sends what it offers could block an origin forever.
+ * a limit, a neighbor that never sends what it offers could block an origin forever. Time that the node spends on
+ * older messages of other origins does not count.
  */
 const MAX_TIMEOUT_FACTOR = 12;
 
