@@ -215,7 +215,8 @@ func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.S
 //
 // If MinReplicas is set, the call returns after that many nodes, including this node, have stored the message. It fails
 // with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too long.
-// Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message.
+// Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message. In a cluster, the call
+// waits for missing peers, and fails with REPLICAS_UNAVAILABLE, which is safe to retry, if they do not appear in time.
 //
 // The call waits while the node's backlog is full. If Timeout or the deadline of ctx comes first, it publishes nothing
 // and fails with reason BACKLOG_FULL. Retry after Metadata["retryAfterSeconds"].

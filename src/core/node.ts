@@ -336,6 +336,16 @@ export class Node {
     return this.parts.peers.all;
   }
 
+  /**
+   * The largest number of neighbors that the node can expect without a change to its configuration. In a cluster
+   * without membership, the number is Infinity, because any node may yet add this node as a peer.
+   */
+  get maxNeighborCount(): number {
+    const { peers, settings } = this.parts;
+    if (this.cluster === undefined) return peers.count;
+    return this.membership === undefined ? Number.POSITIVE_INFINITY : Math.max(peers.count, settings.maxNeighbors);
+  }
+
   /** Describes the peers at monotonic time `now`. The default is the time of the last step, which is old if idle. */
   listPeers(now = this.parts.now): readonly PeerInfo[] {
     return this.parts.peers.describe(now);

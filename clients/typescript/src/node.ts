@@ -188,7 +188,8 @@ export class Node implements AsyncDisposable {
    *   private message can have neither bytes nor a topic.
    * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
-   *   also `TOO_FEW_PEERS` or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
+   *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry)
+   *   or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
    *   or `INVALID_STATE` outside a cluster. `BACKLOG_FULL` if the node's peers did not catch up within the timeout;
    *   nothing was published, so retry after `metadata.retryAfterSeconds`.
    */

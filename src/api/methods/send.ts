@@ -73,7 +73,7 @@ export class MessageSender {
   /**
    * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, INVALID_STATE,
    * REQUEST_ID_REUSED, BACKLOG_FULL, DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw
-   * TOO_FEW_PEERS or TIMED_OUT.
+   * TOO_FEW_PEERS, REPLICAS_UNAVAILABLE or TIMED_OUT.
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     return this.submit({ ...request, messages: [readContent(request, this.context.isInCluster)] }, call);
@@ -99,7 +99,9 @@ export class MessageSender {
     if (!this.responses.has(requestId)) {
       // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
       // reuse an ID, and a course node that has the older message with that ID would be counted as a replica.
-      await this.awaitReplicas(undefined, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
+      // In a cluster, also wait for enough neighbors, so that a call that fails for lack of them publishes nothing.
+      const isReady = (node: Node): boolean => node.areIdsFinal && !lacksNeighbors(node, minReplicas);
+      await this.awaitReplicas(undefined, minReplicas, isReady, wait);
     }
     const response = await this.publishOnce(request, call);
     const range = {
@@ -114,7 +116,7 @@ export class MessageSender {
 
   /**
    * Asks the neighbors to store a range of this node's messages, and waits until `isDone` returns true. Without a
-   * range, the neighbors are only asked which rumors they have. Throws TIMED_OUT.
+   * range, the neighbors are only asked which rumors they have. Throws REPLICAS_UNAVAILABLE or TIMED_OUT.
    */
   private async awaitReplicas(
     range: MessageRange | undefined,
@@ -126,6 +128,8 @@ export class MessageSender {
     const replicas = control.command((node) => node.replication.request(range));
     const check = (): boolean => control.query((node) => isDone(node, replicas));
     if (await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel())) return;
+    if (range === undefined && control.query((node) => lacksNeighbors(node, minReplicas)))
+      throw control.query((node) => replicasUnavailableError(node, minReplicas));
     const replicaCount = range === undefined ? 0 : 1 + replicas.count();
     const buildMessage: ErrorMessageBuilder = (term) =>
       range === undefined
@@ -273,22 +277,41 @@ function interruptedBatchError(stored: number, count: number): PeersterError {
 }
 
 /**
- * Validates `min_replicas`. Throws TOO_FEW_PEERS if the node has too few neighbors, and INVALID_REQUEST for simple and
- * private messages, which are not replicated.
+ * Validates `min_replicas`. Throws TOO_FEW_PEERS if waiting cannot give the node enough neighbors, and INVALID_REQUEST
+ * for simple and private messages, which are not replicated.
  */
 function checkMinReplicas(control: NodeControl, { minReplicas, destination }: PublishRequest): void {
-  const { simple, neighbors } = control.query((node) => node);
+  const { simple, neighbors, maxNeighborCount, cluster } = control.query((node) => node);
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
       (term) =>
         `${term('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
     );
-  const peers = neighbors.length;
-  if (minReplicas <= peers + 1) return;
+  if (minReplicas <= maxNeighborCount + 1) return;
+  const [neighborhood, remedy] =
+    cluster === undefined
+      ? ['its neighbors', 'add peers']
+      : [`at most ${maxNeighborCount} neighbors`, 'raise the minNeighbors and maxNeighbors settings'];
   const buildMessage: ErrorMessageBuilder = (term) =>
-    `${term('min_replicas')} is ${minReplicas}, but the maximum is ${peers + 1} (this node and its neighbors); request fewer replicas, or add peers`;
-  throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(peers) });
+    `${term('min_replicas')} is ${minReplicas}, but the maximum is ${maxNeighborCount + 1} (this node and ${neighborhood}); request fewer replicas, or ${remedy}`;
+  throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(neighbors.length) });
+}
+
+/** Returns whether a node in a cluster has too few neighbors for `minReplicas` at the moment. */
+function lacksNeighbors({ cluster, neighbors }: Node, minReplicas: number): boolean {
+  return cluster !== undefined && neighbors.length + 1 < minReplicas;
+}
+
+function replicasUnavailableError({ neighbors, membership, settings }: Node, minReplicas: number): PeersterError {
+  const needed = minReplicas - 1;
+  const remedy =
+    membership !== undefined && needed > settings.minNeighbors
+      ? `raise the minNeighbors setting (${settings.minNeighbors}) to ${needed}`
+      : 'check that enough nodes are running and reachable';
+  const buildMessage: ErrorMessageBuilder = (term) =>
+    `nothing was published because ${term('min_replicas')} is ${minReplicas}, but this node and its neighbors can store only ${neighbors.length + 1} at the moment; retry later, or ${remedy}`;
+  return apiError('REPLICAS_UNAVAILABLE', buildMessage, { peerCount: String(neighbors.length) });
 }
 
 /**

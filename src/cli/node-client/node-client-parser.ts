@@ -81,8 +81,8 @@ export function terminalWatchOptions(
 
 function describeFailure(error: PeersterError, { address, node }: ConnectionFlags): string {
   const { code, message, metadata } = error;
-  if (!isUnreachable(error) && (code !== Status.UNAVAILABLE || node !== undefined))
-    return (metadata['commandLine'] ?? message) || Status[code];
+  const isNodeDown = code === Status.UNAVAILABLE && node === undefined && error.reason !== 'REPLICAS_UNAVAILABLE';
+  if (!isUnreachable(error) && !isNodeDown) return (metadata['commandLine'] ?? message) || Status[code];
   const [target, command] =
     node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
   return `cannot reach a ${target} at ${address}; start one with "${command}" or specify a different --address`;

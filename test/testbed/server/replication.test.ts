@@ -1,10 +1,12 @@
 // Tests SendMessage with min_replicas in a hosted network.
 
+import { Status } from 'nice-grpc-common';
 import { expect, test } from 'vitest';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
-import { startTestNetwork, type TestServer } from './test-server.js';
+import { startTestNetwork, startTestServer, type TestServer } from './test-server.js';
 
 /** Returns the names of the nodes that have rumor `id` from n1. */
 async function replicasOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
@@ -96,3 +98,40 @@ test.each([NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST])(
     expect((await node('n2').listMessages({})).messages.map(({ text }) => text)).toEqual(request.texts);
   },
 );
+
+/** Starts a cluster whose members choose their neighbors. They have not joined yet. */
+async function startCluster(nodes: number): Promise<TestServer> {
+  const server = await startTestServer();
+  await server.networks.createNetwork(toCreateRequest({ nodes, join: ['n1'], seed: 1 }));
+  return server;
+}
+
+test('a member waits for neighbors, and fails with a retryable error if they stay away', async () => {
+  const { networks, node } = await startCluster(3);
+  await node('n1').sendMessage({ text: 'first', minReplicas: 3 });
+  const others = { nodes: { names: ['n2', 'n3'] } };
+  await networks.pauseNodes(others);
+  await networks.advance({ duration: toDuration(10_000) });
+  const request = { text: 'second', minReplicas: 2, requestId: 'r', timeout: toDuration(5_000) };
+  expect(await callError(node('n1').sendMessage(request))).toMatchObject({
+    code: Status.UNAVAILABLE,
+    reason: 'REPLICAS_UNAVAILABLE',
+    metadata: { peerCount: '0' },
+  });
+  expect((await node('n1').listMessages({})).messages).toHaveLength(1);
+  await networks.resumeNodes(others);
+  expect(await node('n1').sendMessage(request)).toMatchObject({ id: 2 });
+});
+
+test('a member states how many replicas it can confirm', async () => {
+  const { node } = await startCluster(3);
+  const timeout = toDuration(5_000);
+  expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 9, timeout }))).toMatchObject({
+    reason: 'TOO_FEW_PEERS',
+    message: expect.stringContaining('the maximum is 8 (this node and at most 7 neighbors)'),
+  });
+  expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 8, timeout }))).toMatchObject({
+    reason: 'REPLICAS_UNAVAILABLE',
+    message: expect.stringContaining('raise the minNeighbors setting (4) to 7'),
+  });
+});
