@@ -251,7 +251,7 @@ export class EmbeddedNode implements AsyncDisposable {
           const position = to === undefined ? node.publish(content) : node.services.sendPrivate(text, to);
           return readEntry(node.log, position) as VisibleEntry; // A message without a request ID is never a retry.
         });
-      const entry = to === undefined ? await withBackpressure(this.udp, publish) : publish();
+      const entry = await withBackpressure(this.udp, publish, {}, to !== undefined);
       await this.udp.storage?.saved();
       return this.toMessage(entry);
     });

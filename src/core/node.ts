@@ -134,7 +134,7 @@ export class Node {
     parts.peers.onPacket(from, packet, bytes);
     broadcast.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return 'wrong-mode';
-    if (this.log.durable?.isBacklogFull === true && this.wouldAppend(packet)) {
+    if (this.log.isWriteBufferFull && this.wouldAppend(packet)) {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
       return 'busy';
     }
@@ -171,7 +171,7 @@ export class Node {
   }
 
   /**
-   * Returns whether a packet would add a message to the log. Such packets are dropped while the log's write backlog is
+   * Returns whether a packet would add a message to the log. Such packets are dropped while the log's write buffer is
    * full. They are not acknowledged either, because a Status would make the sender retransmit immediately.
    */
   private wouldAppend(packet: Packet): boolean {
@@ -213,7 +213,7 @@ export class Node {
 
   /**
    * Publishes a message to all nodes. Call this method only when `isSettled` is true, and start a request only
-   * when `hasFullBacklog` is false.
+   * when `hasFullBacklog` and `isWaitingForDisk` are false.
    *
    * @param message A text, or the result of `createContent`.
    * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
@@ -233,7 +233,7 @@ export class Node {
     return position;
   }
 
-  /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or has a full disk. */
+  /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or cannot save it. */
   issueRoute(): void {
     this.broadcast.issueRoute();
   }
@@ -400,6 +400,11 @@ export class Node {
   /** Whether publishers must wait until a neighbor has received more of the backlog. */
   get hasFullBacklog(): boolean {
     return this.broadcast.backlog.isFull;
+  }
+
+  /** Whether all new messages, even private ones, must wait for the disk. A full disk makes them fail instead. */
+  get isWaitingForDisk(): boolean {
+    return this.log.isWriteBufferFull && this.log.durable?.full === undefined;
   }
 
   /** The log position from which the disk must keep all entries to protect the backlog, or Infinity. */

@@ -49,7 +49,7 @@ test('a node with a full disk refuses to publish, and accepts rumors from peers 
   expect(() => node.run((core) => core.services.sendPrivate('mine', 'Ann'))).toThrow(FULL);
   node.run((core) => core.issueRoute());
   node.receive(a, rumor('Ann', 2, 'y'));
-  log.isBacklogFull = true;
+  log.unsavedBytes = 2_000_000;
   node.clear().receive(a, rumor('Ann', 3, 'z'));
   expect([node.takeSent(), node.node.nextId('Ann'), node.node.nextId('Me')]).toEqual([[], 3, 1]);
   node.receive(a, rumor('Ann', 2, 'y'));
@@ -198,14 +198,18 @@ describe('restored logs', () => {
     const evicted: number[] = [];
     const log = new MessageLog(3, 1_000, { onEvicted: (entry) => evicted.push(summarize(entry).id) });
     log.restore(restoreEntries(10, [entry(1), privateEntry('Ann', 'to Bob'), entry(3), entry(4)]));
-    log.attach(new FakeDurableLog());
+    const durable = new FakeDurableLog({ start: 14 });
+    log.attach(durable);
     expect([log.oldest, log.next, entryAt(log, 11).text, log.seek(0, { kind: 'private' })]).toEqual([
       11,
       14,
       'to Bob',
       11,
     ]);
-    for (let id = 5; id <= 8; id++) log.append(entry(id));
+    for (let id = 5; id <= 8; id++) {
+      durable.sync();
+      log.append(entry(id));
+    }
     expect(evicted).toEqual([1, 0, 3, 4, 5]); // The private message has no ID.
     expect([log.oldest, log.next, entryAt(log, 15).id, log.bytes]).toEqual([15, 18, 6, 18]);
     expect(() => log.at(14)).toThrow('the oldest available offset is 16');
@@ -275,6 +279,8 @@ describe('DurabilityGate', () => {
     const saves: (() => void)[] = [];
     const log = {
       persistedEnd: 0,
+      isStalled: false,
+      unsavedBytes: 0,
       append() {},
       whenPersisted: (act: () => void) => void saves.push(act),
       onConflict() {},
@@ -302,8 +308,10 @@ describe('DurabilityGate', () => {
 
 test('a node persists the route to an origin once all messages of that origin have been evicted', () => {
   const nextHop = peer(1);
-  const node = new NodeHarness({ peers: [nextHop], settings: { maxLogEntries: 1 }, storage: new FakeDurableLog() });
+  const storage = new FakeDurableLog();
+  const node = new NodeHarness({ peers: [nextHop], settings: { maxLogEntries: 1 }, storage });
   node.receive(nextHop, rumor('Quiet', 1, 'one'));
+  storage.sync();
   expect(node.node.rumors.listOriginsBeyondLog()).toEqual([]);
   node.receive(nextHop, rumor('Busy', 1, 'two'));
   expect(node.node.rumors.listOriginsBeyondLog()).toEqual([{ name: 'Quiet', nextId: 2, nextHop }]);

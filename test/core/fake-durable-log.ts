@@ -18,7 +18,8 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   readonly restored: RestoredState;
   persistedEnd: number;
   full: PeersterError | undefined;
-  isBacklogFull = false;
+  isStalled = false;
+  unsavedBytes = 0;
   conflicts = 0;
   private readonly appended: DurableEntry[] = [];
   private end: number;

@@ -39,7 +39,7 @@ export function describeNode(control: NodeControl, version: string): Node {
     oldestOffset: BigInt(log.oldest + 1),
     newestOffset: BigInt(log.end),
     currentTime: toTimestamp(control.wallTime(control.clock.now())),
-    storage: describeStorage(control.storage),
+    storage: describeStorage(control.storage, log.durable?.isStalled === true),
     stalls: describeStalls(control),
     backlogCount,
     backlogFull: hasFullBacklog,
@@ -76,10 +76,10 @@ function describeStalls(control: NodeControl): ReplicationStall[] {
     }));
 }
 
-function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {
+function describeStorage(storage: StorageControl | undefined, stalled: boolean): NodeStorage | undefined {
   if (storage === undefined) return undefined;
   const { directory, sync, full } = storage;
-  return { dataDirectory: directory, syncMode: stringToEnum(SyncMode, sync), full: full !== undefined };
+  return { dataDirectory: directory, syncMode: stringToEnum(SyncMode, sync), full: full !== undefined, stalled };
 }
 
 export function getVersionVector({ control }: ReadonlyServiceContext): GetVersionVectorResponse {

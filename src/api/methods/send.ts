@@ -187,7 +187,7 @@ export class MessageSender {
       this.onPublish(submission);
       return { ...splitOrigin(origin), id, resumeToken: resumeTokenAt(position + 1) };
     };
-    const response = destination === '' ? await withBackpressure(control, publishAll, wait) : publishAll();
+    const response = await withBackpressure(control, publishAll, wait, destination !== '');
     if (storage === undefined) return response;
     const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return respondOnceSaved().catch((error: unknown) => {

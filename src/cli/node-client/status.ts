@@ -118,7 +118,7 @@ function formatSummary(status: NodeStatus): string {
       'Storage',
       storage === undefined
         ? 'in memory'
-        : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})${storage.full ? ', disk is full' : ''}`,
+        : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})${storage.full ? ', disk is full' : ''}${storage.stalled ? ', disk has stalled' : ''}`,
     ],
     ['Peers', formatPeers(status)],
     ['Routes', formatNumber(routeCount)],

@@ -84,11 +84,11 @@ export class Broadcast {
     this.strategy.onPublished(rumor);
   }
 
-  /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or has a full disk. */
+  /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or cannot save it. */
   issueRoute(): void {
     const { mode, rumors } = this.parts;
-    if (mode.isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && rumors.log.durable?.full === undefined)
-      this.publish(undefined);
+    const canSave = rumors.log.durable?.full === undefined && !rumors.log.isWriteBufferFull;
+    if (mode.isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && canSave) this.publish(undefined);
   }
 
   /** Publishes the first route rumor if route rumors are enabled. */

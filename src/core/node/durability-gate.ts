@@ -3,8 +3,8 @@
 // A packet that reveals one of this node's IDs or messages is delayed until that message is durable. Otherwise the node
 // could reuse the ID after a crash. Rumors from other origins are forwarded immediately.
 //
-// If the disk is full, the delay could last for hours. Statuses are then sent without the IDs that are not durable, and
-// all other affected packets are dropped like lost datagrams. Anti-entropy delivers the rumors later.
+// If the disk is full or has stalled, the delay could last for hours. Statuses are then sent without the IDs that are
+// not durable, and all other affected packets are dropped like lost datagrams. Anti-entropy delivers the rumors later.
 
 import type { Outbox, Peer } from '../protocol/context.js';
 import { nodeNameOf } from '../protocol/epoch.js';
@@ -40,7 +40,7 @@ export class DurabilityGate implements AppendListener {
 
   send(packet: Packet, to: Peer): void {
     if (this.delayed === undefined || !revealsOwnData(packet, this.origin)) this.outbox.send(packet, to);
-    else if (this.log.full === undefined) this.delayed.push({ packet, to });
+    else if (this.log.full === undefined && !this.log.isStalled) this.delayed.push({ packet, to });
     else if (isStatusPacket(packet)) {
       const content = withoutIntroduction(packet);
       if (content.kind === 'fingerprints' || content.kind === 'history') return;

@@ -369,7 +369,7 @@ export class History implements Timer {
   /** Skips to `nextId`, unless the node has no room for the origin or for the log entry. */
   private skip(wait: Wait, nextId: number, { peer, publishedAt }: Answer): void {
     const { rumors } = this.parts;
-    const origin = rumors.log.durable?.isBacklogFull === true ? undefined : rumors.getOrAddOrigin(wait.origin, peer);
+    const origin = rumors.log.isWriteBufferFull ? undefined : rumors.getOrAddOrigin(wait.origin, peer);
     if (origin === undefined) return;
     // Without the time, an origin whose messages are all gone would start to age again at every node that joins.
     this.parts.mode.recordPublication?.(origin, publishedAt);

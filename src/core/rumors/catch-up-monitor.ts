@@ -18,7 +18,7 @@ export class CatchUpMonitor {
    */
   sample(): number {
     const { log } = this;
-    let earliest = log.durable?.isBacklogFull === true ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+    let earliest = log.isWriteBufferFull ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
     for (let position = Math.max(this.position, log.oldestOfRun); position < log.next; position++) {
       const entry = log.at(position);
       if (entry.kind !== 'gap' && entry.message.kind === 'rumor')

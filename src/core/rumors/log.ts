@@ -4,8 +4,9 @@
 // in the log, so they need no queues. Positions are consecutive and zero-based. The offset that the API reports is the
 // position plus 1.
 //
-// With a `DurableLog`, readers see an entry only after the entry has been persisted. Entries from before a restart stay
-// on disk and are read on demand through `RestoredEntries`.
+// With a `DurableLog`, readers see an entry only after the entry has been persisted, and the log never evicts an entry
+// before that. The node accepts no messages while too many are unsaved. Entries from before a restart stay on disk and
+// are read on demand through `RestoredEntries`.
 
 import { append } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
@@ -58,6 +59,20 @@ export class MessageLog {
   /** The position at which the next entry will be appended. */
   get next(): number {
     return this.firstPosition + this.entries.length;
+  }
+
+  /**
+   * Whether so much data is waiting for the disk that the node must accept no messages. The limit is a fraction of the
+   * log's capacity, so that readers have time to read the entries that a sync reveals before the log evicts them.
+   */
+  get isWriteBufferFull(): boolean {
+    const { durable } = this;
+    if (durable === undefined) return false;
+    const bytes = durable.full === undefined ? Math.min(this.byteCapacity * UNSAVED_FRACTION, UNSAVED_BYTES.max) : 0;
+    return (
+      durable.unsavedBytes > Math.max(bytes, UNSAVED_BYTES.min) ||
+      this.next - durable.persistedEnd > Math.max(this.capacity * UNSAVED_FRACTION, MIN_UNSAVED_ENTRIES)
+    );
   }
 
   /**
@@ -147,10 +162,11 @@ export class MessageLog {
     return entry;
   }
 
-  /** Evicts the oldest entries until the log is within its limits. The newest entry is never evicted. */
+  /** Evicts the oldest entries until the log is within its limits. The newest and all unsaved entries are kept. */
   private evictExcess(): void {
     const newest = this.next - 1;
     while (newest - this.oldest >= this.capacity || (this.bytes > this.byteCapacity && newest > this.oldest)) {
+      if (this.oldest >= this.end) return;
       const entry = this.at(this.oldest);
       const summary = summarize(entry);
       const key = indexKey(summary);
@@ -173,6 +189,16 @@ export class MessageLog {
     this.firstPosition = this.oldest;
   }
 }
+
+/** Fraction of the log's capacity, in entries or in bytes, that may be waiting for the disk. */
+const UNSAVED_FRACTION = 1 / 4;
+
+/**
+ * The bounds of the limit on unsaved data, in bytes. The minimum, which also applies while the disk is full, keeps group
+ * commit effective for a small log. The maximum sustains 80 MB/s if a sync takes 100 ms.
+ */
+const UNSAVED_BYTES = { min: 1_048_576, max: 16_777_216 };
+const MIN_UNSAVED_ENTRIES = 1_024;
 
 /** The criteria of a reader that the log's index can use. A topic also selects gaps. */
 interface LogSelection {
@@ -207,8 +233,10 @@ export interface DurableLog {
    * forwards the rumors of other nodes and persists them once space is available.
    */
   readonly full?: PeersterError | undefined;
-  /** Whether so many writes are waiting for disk space that the node must drop all new messages. */
-  readonly isBacklogFull?: boolean | undefined;
+  /** Whether a write has been pending for several seconds. */
+  readonly isStalled: boolean;
+  /** Size of the data that has been appended but is not persisted yet, in bytes. */
+  readonly unsavedBytes: number;
   /** Writes an entry to storage. Every entry except a route rumor takes the next log position. */
   append(entry: DurableEntry): void;
   /**

@@ -1,4 +1,4 @@
-// Makes publishers wait while the node's backlog is full (see core/delivery/backlog.ts).
+// Makes publishers wait while the node's backlog is full (see core/delivery/backlog.ts), or its disk is behind.
 
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -13,13 +13,16 @@ const RETRY_AFTER_SECONDS = 1;
  * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
  *
  * @param wait The conditions that end the wait early. By default, the wait has no time limit.
+ * @param isPrivate Whether the message is private. Such a message is not part of the backlog, and waits only for the disk.
  * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED, or the error of `publish`.
  */
 export async function withBackpressure<T>(
   control: Pick<NodeControl, 'clock' | 'command' | 'query' | 'until'>,
   publish: () => T,
   { timeout = Number.POSITIVE_INFINITY, signal, armDeadline }: Partial<WaitOptions> = {},
+  isPrivate = false,
 ): Promise<T> {
+  const hasSpace = (node: Node): boolean => !node.isWaitingForDisk && (isPrivate || hasBacklogSpace(node));
   if (control.query(hasSpace)) return publish();
   const { clock } = control;
   const expired = new AbortController();
@@ -40,14 +43,17 @@ export async function withBackpressure<T>(
   return publish();
 }
 
-function hasSpace(node: Node): boolean {
+function hasBacklogSpace(node: Node): boolean {
   return !node.hasFullBacklog;
 }
 
-function backlogFullError({ backlogCount }: Node): PeersterError {
+function backlogFullError({ backlogCount, isWaitingForDisk }: Node): PeersterError {
+  const cause = isWaitingForDisk
+    ? "this node's disk is not keeping up"
+    : `no neighbor has received this node's last ${backlogCount} messages yet`;
   return new PeersterError(
     'BACKLOG_FULL',
-    `nothing was published because no neighbor has received this node's last ${backlogCount} messages yet; retry later, or publish more slowly`,
+    `nothing was published because ${cause}; retry later, or publish more slowly`,
     { backlogCount: String(backlogCount), retryAfterSeconds: String(RETRY_AFTER_SECONDS) },
   );
 }

@@ -34,8 +34,8 @@ const PEERS_INTERVAL_MS = 10_000;
  */
 const PROGRESS_INTERVAL_MS = 100;
 
-/** Maximum amount of data to buffer while the disk is full. Beyond this limit, the node stops accepting messages. */
-const MAX_BUFFERED_BYTES = 1_048_576;
+/** Time after which a pending write counts as a stall of the disk. */
+const STALL_TIMEOUT_MS = 5_000;
 
 /** Size of the archive's cache per message that fits in memory, which gives 16 MiB with the default limits. */
 const ARCHIVE_CACHE_BYTES_PER_MESSAGE = 16;
@@ -55,6 +55,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   private readonly isNewIncarnation: boolean;
   /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
+  isStalled = false;
   readonly archive: LogArchive;
   private host: StorageHost | undefined;
   private readonly storedResponses: StoredResponses;
@@ -74,6 +75,8 @@ export class NodeStorage implements DurableLog, StorageControl {
   private recordedProgress: LogProgress | undefined;
   private hasRenewed: boolean;
   private hasFailed = false;
+  /** Whether `watchForStall` is waiting for a write. */
+  private isWatching = false;
   private readonly syncTimer: Timer;
   private readonly retryTimer: Timer;
   private readonly peersTimer: Timer;
@@ -128,8 +131,8 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.store.bytes;
   }
 
-  get isBacklogFull(): boolean {
-    return this.store.bufferedBytes > MAX_BUFFERED_BYTES;
+  get unsavedBytes(): number {
+    return this.store.unsavedBytes;
   }
 
   get persistedEnd(): number {
@@ -203,6 +206,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     store.flush();
     // Check for a disk failure here too, because no callback may have been waiting for the write that failed.
     if (store.failure !== undefined) return this.fail(store.failure);
+    this.watchForStall();
     if (this.saveCallbacks.length > 0) this.runWhenSaved(this.saveCallbacks.splice(0));
     if (this.announcedEnd === store.end) return;
     this.announcedEnd = store.end;
@@ -334,6 +338,26 @@ export class NodeStorage implements DurableLog, StorageControl {
       this.archive.refresh();
       if (!this.progressTimer.isRunning) this.recordNewProgress();
       this.host?.onSaved();
+    });
+  }
+
+  /** Reports a stall if the data that is unsaved now is not saved in time, and later reports the end of the stall. */
+  private watchForStall(): void {
+    if (this.isWatching || this.unsavedBytes === 0) return;
+    this.isWatching = true;
+    const cancel = this.options.clock.after(STALL_TIMEOUT_MS, () => {
+      if (this.full !== undefined) return;
+      this.isStalled = true;
+      this.options.onStall?.(
+        `the disk has not completed a write for ${STALL_TIMEOUT_MS / 1_000} s; until it does, the node delivers no new messages and accepts only a limited number; check the disk`,
+      );
+    });
+    this.store.whenSaved((error) => {
+      cancel();
+      if (error !== undefined) return;
+      if (this.isStalled) this.options.onStall?.(undefined);
+      this.isStalled = this.isWatching = false;
+      this.watchForStall();
     });
   }
 

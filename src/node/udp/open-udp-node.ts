@@ -361,6 +361,8 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
           },
         ),
       onUnreadable: (message) => report('warn', message, { directory }),
+      onStall: (message) =>
+        report(message === undefined ? 'info' : 'warn', message ?? 'the disk is responding again', { directory }),
       onFull: (error) =>
         report(
           error === undefined ? 'info' : 'warn',

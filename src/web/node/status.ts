@@ -142,6 +142,12 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
       title: 'The disk is full.',
       advice: `Free up space for ${storage.dataDirectory}. The node accepts no messages until then, and resumes by itself.`,
     });
+  if (storage?.stalled === true)
+    warnings.push({
+      tone: 'bad',
+      title: 'The disk has stalled.',
+      advice: `Check the disk of ${storage.dataDirectory}. The node delivers no new messages until the pending write completes.`,
+    });
   if (membership?.joined === false)
     warnings.push({
       tone: 'bad',

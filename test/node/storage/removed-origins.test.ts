@@ -30,7 +30,10 @@ test('the state on disk stays bounded while origins come and go', () => {
   const capacity = 32;
   for (let run = 0; run < 10; run++) {
     const ann = new StorageHarness(disk, { seed: run, memory: capacity * 8 * 1_600, settings: { maxLogEntries: 10 } });
-    for (let at = 0; at < 200; at++) ann.node.receive(a, rumor(`${run} ${at}`, 1, '.')).wait(2_000);
+    for (let at = 0; at < 200; at++) {
+      ann.node.receive(a, rumor(`${run} ${at}`, 1, '.')).wait(2_000);
+      ann.save();
+    }
     ann.close();
   }
   const { state } = readLog(disk, { onStart() {}, onMessage() {} });

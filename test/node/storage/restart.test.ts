@@ -109,6 +109,7 @@ test('GetNode reports the data directory and the sync mode', async () => {
     dataDirectory: join(directory, 'data'),
     syncMode: SyncMode.SYNC_MODE_INTERVAL,
     full: false,
+    stalled: false,
   });
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
 });

@@ -38,6 +38,7 @@ test.each([
       previous: undefined,
     };
     first.node.receive(peer(1), rumor(origin, id, content, raw, cluster));
+    first.save();
   }
   first.close();
   const before = logOf(first);

@@ -28,9 +28,11 @@ export class StorageHarness {
   readonly failures: string[] = [];
   /** The messages that the storage has reported through `onUnreadable`. */
   readonly unreadable: string[] = [];
+  /** The arguments of the calls to `onStall`. */
+  readonly stalls: (string | undefined)[] = [];
   readonly node: NodeHarness;
   readonly storage: NodeStorage;
-  private readonly timers: (() => void)[] = [];
+  private readonly timers = new Set<() => void>();
 
   constructor(
     private readonly disk: TestLogDisk,
@@ -49,7 +51,7 @@ export class StorageHarness {
         toWall: (at) => at,
         fromWall: (wall) => wall,
         now: () => 0,
-        after: (_, act) => (this.timers.push(act), () => {}),
+        after: (_, act) => (this.timers.add(act), () => void this.timers.delete(act)),
       },
       random: () => random.next(),
       peerOf,
@@ -57,6 +59,7 @@ export class StorageHarness {
       newIncarnation: () => `incarnation ${random.next()}`,
       onPossibleDataLoss() {},
       onFull() {},
+      onStall: (message) => void this.stalls.push(message),
       onUnreadable: (message) => void this.unreadable.push(message),
     });
     this.node = new NodeHarness({
@@ -84,9 +87,14 @@ export class StorageHarness {
     this.disk.run();
   }
 
+  /** Fires all pending storage timers, but runs no disk operation. */
+  fireTimers(): void {
+    for (const act of [...this.timers]) if (this.timers.delete(act)) act();
+  }
+
   /** Fires all pending storage timers, then saves. */
   runTimers(): void {
-    for (const act of this.timers.splice(0)) act();
+    this.fireTimers();
     this.save();
   }
 

@@ -994,6 +994,8 @@ export interface NodeStorage {
   syncMode: SyncMode;
   /** True while the disk is full. The node accepts no messages until space becomes available. */
   full: boolean;
+  /** True while a write has been pending for more than 5 seconds. Clients see no new messages until it completes. */
+  stalled: boolean;
 }
 
 /** Request message for NodeService.SendMessage. */
@@ -1019,7 +1021,8 @@ export interface SendMessageRequest {
    * Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
    * node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
    * memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
-   * rumors.
+   * rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
+   * `maxNeighbors` + 1 (8 by default), however large the cluster is.
    */
   minReplicas: number;
   /**
@@ -3966,7 +3969,7 @@ export const ReplicationStall: MessageFns<ReplicationStall> = {
 };
 
 function createBaseNodeStorage(): NodeStorage {
-  return { dataDirectory: "", syncMode: 0, full: false };
+  return { dataDirectory: "", syncMode: 0, full: false, stalled: false };
 }
 
 export const NodeStorage: MessageFns<NodeStorage> = {
@@ -3979,6 +3982,9 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     }
     if (message.full !== false) {
       writer.uint32(24).bool(message.full);
+    }
+    if (message.stalled !== false) {
+      writer.uint32(32).bool(message.stalled);
     }
     return writer;
   },
@@ -4020,6 +4026,14 @@ export const NodeStorage: MessageFns<NodeStorage> = {
             message.full = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.stalled = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4045,6 +4059,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
         ? syncModeFromJSON(object.sync_mode)
         : 0,
       full: isSet(object.full) ? globalThis.Boolean(object.full) : false,
+      stalled: isSet(object.stalled) ? globalThis.Boolean(object.stalled) : false,
     };
   },
 
@@ -4059,6 +4074,9 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     if (message.full !== false) {
       obj.full = message.full;
     }
+    if (message.stalled !== false) {
+      obj.stalled = message.stalled;
+    }
     return obj;
   },
 
@@ -4070,6 +4088,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     message.dataDirectory = object.dataDirectory ?? "";
     message.syncMode = object.syncMode ?? 0;
     message.full = object.full ?? false;
+    message.stalled = object.stalled ?? false;
     return message;
   },
 };
@@ -11559,7 +11578,8 @@ export const NodeServiceDefinition = {
      * waits until that many nodes have the message.
      *
      * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-     * of its reachable peers. Without `timeout` and without a deadline, this wait has no time limit.
+     * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+     * `timeout` and without a deadline, this wait has no time limit.
      *
      * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
      * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
@@ -11577,7 +11597,10 @@ export const NodeServiceDefinition = {
      * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
      * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
      *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+     *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+     * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+     *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
      * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
      *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
@@ -11610,7 +11633,10 @@ export const NodeServiceDefinition = {
      * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
      *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
      * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+     *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+     * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+     *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
      *   that would have no ID.
      * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
@@ -12067,7 +12093,8 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * waits until that many nodes have the message.
    *
    * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-   * of its reachable peers. Without `timeout` and without a deadline, this wait has no time limit.
+   * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+   * `timeout` and without a deadline, this wait has no time limit.
    *
    * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
    * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
@@ -12085,7 +12112,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
    *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
@@ -12114,7 +12144,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
    *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
@@ -12459,7 +12492,8 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * waits until that many nodes have the message.
    *
    * A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
-   * of its reachable peers. Without `timeout` and without a deadline, this wait has no time limit.
+   * of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+   * `timeout` and without a deadline, this wait has no time limit.
    *
    * If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
    * the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
@@ -12477,7 +12511,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
    * - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
    *   or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
    *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
@@ -12506,7 +12543,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
    *   long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
    * - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+   *   error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+   * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+   *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
    * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was

@@ -177,9 +177,9 @@ export class LogStore {
     this.state.setNextId(origin, FORGOTTEN_ID);
   }
 
-  /** Number of bytes that are buffered because the disk is full. */
-  get bufferedBytes(): number {
-    return this.full === undefined ? 0 : this.groups.reduce((sum, { size }) => sum + size, 0);
+  /** Number of bytes that are buffered or are being written. */
+  get unsavedBytes(): number {
+    return this.groups.reduce((sum, { size }) => sum + size, 0);
   }
 
   /**

@@ -433,7 +433,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
     const publish = (): number => this.act(index, (node) => summarize(node.log.at(node.publish(text))).id);
     // Create a control only if the call must wait, because most nodes of a large network never need one.
-    const control = this.node(index).hasFullBacklog ? this.control(index) : undefined;
+    const { hasFullBacklog, isWaitingForDisk } = this.node(index);
+    const control = hasFullBacklog || isWaitingForDisk ? this.control(index) : undefined;
     const id = control === undefined ? publish() : await wait(() => withBackpressure(control, publish));
     if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());
     return id;

@@ -1,0 +1,100 @@
+// Tests a node whose disk completes no writes and reports no error.
+
+import { describe, expect, test } from 'vitest';
+import type { Node } from '../../../src/core/node.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
+import type { Settings } from '../../../src/core/protocol/settings.js';
+import { withBackpressure } from '../../../src/node/control/backpressure.js';
+import type { NodeControl } from '../../../src/node/control/node-control.js';
+import { peer } from '../../core/node-harness.js';
+import { TestLogDisk } from './log/test-log-disk.js';
+import { StorageHarness } from './storage-harness.js';
+
+const MIB = 1_048_576;
+const LARGE = 'x'.repeat(8_000);
+const bob = peer(1);
+
+const open = (settings: Partial<Settings> = {}) => new StorageHarness(new TestLogDisk(), { seed: 1, settings });
+
+/** Delivers Bob's next `count` rumors in order, as far as the node accepts them. The disk does not run. */
+function receive({ node, storage }: StorageHarness, count: number, text: string): void {
+  for (let index = 0; index < count; index++) {
+    node.receive(bob, rumor('Bob', node.node.nextId('Bob'), text));
+    storage.flush();
+  }
+}
+
+describe('a node with a stalled disk', () => {
+  test.each([
+    [{}, 16 * MIB],
+    [{ maxLogBytes: 8 * MIB }, 2 * MIB],
+  ])('stops accepting rumors at the limit for unsaved bytes, and resumes after the write (%j)', (settings, limit) => {
+    const ann = open(settings);
+    receive(ann, limit / LARGE.length + 50, LARGE);
+    expect(ann.storage.unsavedBytes).toBeGreaterThan(limit);
+    expect(ann.storage.unsavedBytes).toBeLessThan(limit + 2 * LARGE.length);
+    const nextId = ann.node.node.nextId('Bob');
+    ann.save();
+    receive(ann, 1, LARGE);
+    expect(ann.node.node.nextId('Bob')).toBe(nextId + 1);
+  });
+
+  test('keeps unsaved entries beyond the capacity of its log, and evicts them once they are saved', () => {
+    const ann = open({ maxLogEntries: 10 });
+    receive(ann, 1_100, 'small');
+    ann.save();
+    expect([...ann.messages.keys()]).toEqual(Array.from({ length: 1_025 }, (_, position) => position));
+    receive(ann, 1, 'small');
+    ann.save();
+    expect(ann.messages.size).toBe(10);
+  });
+
+  test.each([false, true])('holds back a publisher until the write completes (private: %s)', async (isPrivate) => {
+    const ann = open({ maxLogBytes: 4 * MIB });
+    const { node } = ann.node;
+    for (let count = 0; count < 200 && !node.isWaitingForDisk; count++) ann.node.publish(LARGE);
+    expect(ann.storage.unsavedBytes).toBeLessThan(MIB + 2 * LARGE.length);
+    const control = {
+      clock: { after: () => () => {}, beginWait: () => () => {} },
+      query: (read: (core: Node) => unknown) => read(node),
+      command: (act: (core: Node) => unknown) => act(node),
+      // The disk resumes only once the publisher waits.
+      until: async () => ann.save(),
+    } as unknown as NodeControl;
+    expect(await withBackpressure(control, () => ann.storage.unsavedBytes, {}, isPrivate)).toBe(0);
+  });
+
+  test('reports the stall and its end, but not a write that completes in time', () => {
+    const ann = open();
+    receive(ann, 1, 'fast');
+    ann.save();
+    ann.runTimers();
+    receive(ann, 1, 'slow');
+    ann.fireTimers();
+    expect([ann.storage.isStalled, ann.stalls]).toEqual([true, [expect.stringContaining('not completed a write')]]);
+    ann.save();
+    expect([ann.storage.isStalled, ann.stalls.slice(1)]).toEqual([false, [undefined]]);
+  });
+
+  test('answers its peers without its unsaved IDs instead of queuing the replies', () => {
+    const ann = open();
+    ann.node.publish('mine');
+    ann.storage.flush();
+    ann.fireTimers();
+    const sent = ann.node
+      .clear()
+      .receive(bob, rumor('Bob', 1, 'x'))
+      .takeSent();
+    expect(sent).toMatchObject([
+      {
+        packet: {
+          kind: 'status',
+          want: [
+            { identifier: 'Ann', nextId: 1 },
+            { identifier: 'Bob', nextId: 2 },
+          ],
+        },
+      },
+    ]);
+  });
+});
