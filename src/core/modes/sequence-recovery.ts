@@ -7,8 +7,8 @@
 //    message under a new ID.
 // 3. Confirmed. All IDs are final, so a forged rumor cannot make the node republish its messages.
 //
-// Returning the earlier rumors takes longer the more there are. The node therefore neither settles nor republishes while
-// it makes progress toward the ID that a trusted peer has reported.
+// Returning the earlier rumors takes longer the more there are. The node therefore neither settles nor republishes
+// while it makes progress toward the ID that a trusted peer has reported.
 //
 // A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
 // Status cannot exhaust the ID space.

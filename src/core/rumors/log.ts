@@ -194,8 +194,8 @@ export class MessageLog {
 const UNSAVED_FRACTION = 1 / 4;
 
 /**
- * The bounds of the limit on unsaved data, in bytes. The minimum, which also applies while the disk is full, keeps group
- * commit effective for a small log. The maximum sustains 80 MB/s if a sync takes 100 ms.
+ * The bounds of the limit on unsaved data, in bytes. The minimum, which also applies while the disk is full, keeps
+ * group commit effective for a small log. The maximum sustains 80 MB/s if a sync takes 100 ms.
  */
 const UNSAVED_BYTES = { min: 1_048_576, max: 16_777_216 };
 const MIN_UNSAVED_ENTRIES = 1_024;

@@ -13,7 +13,7 @@ const RETRY_AFTER_SECONDS = 1;
  * concurrent publishers cannot exceed the limit together. In an emulated network, virtual time advances during the wait.
  *
  * @param wait The conditions that end the wait early. By default, the wait has no time limit.
- * @param isPrivate Whether the message is private. Such a message is not part of the backlog, and waits only for the disk.
+ * @param isPrivate Whether the message is private. A private message waits only for the disk.
  * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED, or the error of `publish`.
  */
 export async function withBackpressure<T>(

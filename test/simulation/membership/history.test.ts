@@ -1,4 +1,5 @@
-// Simulates joiners whose neighbors have discarded history that other members retain (H9 in docs/reference/protocol.md).
+// Simulates joiners whose neighbors have discarded history that other members retain (H9 in
+// docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import type { Settings } from '../../../src/core/protocol/settings.js';

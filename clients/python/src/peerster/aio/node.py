@@ -255,8 +255,9 @@ class Node:
         Raises:
             PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if the destination is unknown;
                 TOO_FEW_PEERS if ``min_replicas`` cannot be met; REPLICAS_UNAVAILABLE if a node in a cluster had too few
-                neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which case
-                ``metadata["replicaCount"]`` is the number of replicas reached; INVALID_REQUEST for an invalid topic;
+                neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
+                case ``metadata["replicaCount"]`` is the number of replicas reached;
+                INVALID_REQUEST for an invalid topic;
                 INVALID_STATE for a topic or bytes outside a cluster; BACKLOG_FULL if the node's peers did not catch up
                 in time, in which case nothing was published and you can retry after ``metadata["retryAfterSeconds"]``.
         """
