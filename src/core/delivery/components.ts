@@ -28,5 +28,5 @@ export interface NodeComponents {
   /** Opens and closes links to other nodes. Undefined if the host does not let strategies choose their neighbors. */
   readonly connections: Connections | undefined;
   /** Sends a packet to an address that need not be a peer. The caller must rule out amplification. */
-  sendUnmetered(packet: Packet, to: Peer): void;
+  sendDirectly(packet: Packet, to: Peer): void;
 }

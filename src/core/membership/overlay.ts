@@ -117,7 +117,7 @@ export class Overlay implements LinkStateListener, Timer {
   }
 
   /** Returns the reachable members that this node may dial, including those that are neighbors already. */
-  listDialable(): readonly MemberRecord[] {
+  listLinkCandidates(): readonly MemberRecord[] {
     const { self, reachable } = this.table;
     return self.choosesNeighbors ? reachable.filter(({ choosesNeighbors }) => choosesNeighbors) : [];
   }

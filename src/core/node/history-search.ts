@@ -160,7 +160,7 @@ export class HistorySearch implements Timer {
     if (sweep.queue.length === 0) {
       // The nearest members are listed first, and the queue is emptied from its end.
       sweep.queue = this.overlay
-        .listDialable()
+        .listLinkCandidates()
         .filter(({ epoch }) => !sweep.seen.has(epoch))
         .reverse();
       for (const { epoch } of sweep.queue) sweep.seen.add(epoch);
@@ -178,7 +178,7 @@ export class HistorySearch implements Timer {
     if (query.peer === undefined) return false;
     for (let first = 0; first < requests.length; first += MAX_HISTORY_RANGES) {
       const packet = historyPacket('query', requests.slice(first, first + MAX_HISTORY_RANGES), vector.capabilities);
-      this.parts.sendUnmetered(packet, query.peer);
+      this.parts.sendDirectly(packet, query.peer);
     }
     return true;
   }

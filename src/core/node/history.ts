@@ -106,7 +106,7 @@ export class History implements Timer {
   receiveUnlinked({ kind, ranges }: HistoryMessage, from: Peer): void {
     if (kind === 'offer') return this.memberSearch?.onOffer(ranges, from);
     const offers = ranges.map(({ origin, firstId }) => describeHistory(this.parts, origin, firstId, from));
-    this.parts.sendUnmetered(historyPacket('offer', offers, this.parts.vector.capabilities), from);
+    this.parts.sendDirectly(historyPacket('offer', offers, this.parts.vector.capabilities), from);
   }
 
   /** Skips an origin's rumors below `wantedId`, which the node does not want. `from` has reported that they exist. */

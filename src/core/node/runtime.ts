@@ -157,12 +157,12 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   send(outgoing: Packet, to: Peer): boolean {
     const packet = isStatusPacket(outgoing) ? this.peers.withName(outgoing, to) : outgoing;
     const isAllowed = isLinkPacket(packet) || this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
-    if (isAllowed) this.sendUnmetered(packet, to);
+    if (isAllowed) this.sendDirectly(packet, to);
     if (isAllowed && isRumor(packet)) this.peers.onRumorSent(to);
     return isAllowed;
   }
 
-  sendUnmetered(packet: Packet, to: Peer): void {
+  sendDirectly(packet: Packet, to: Peer): void {
     (this.gate ?? this.host).send(packet, to);
   }
 
