@@ -155,6 +155,14 @@ describe('a restarted node whose earlier rumors return slowly', () => {
     expect(returnRumors(node, 2).log.at(-1)).toBe(`Me ${COUNT + 1} mine`);
   });
 
+  test('keeps waiting during a pause that precedes the first Status', () => {
+    const node = recoveringNode()
+      .receive(a, rumor('Me', 1, 'earlier'))
+      .wait(2_000);
+    expect(node.node.isSettled).toBe(false);
+    expect(node.receive(a, vector('Me', 2)).node.isSettled).toBe(true);
+  });
+
   test('reports no name conflict', () => {
     expect(returnRumors(recoveringNode(), 1).takeEvents('name-conflict')).toEqual([]);
   });

@@ -53,9 +53,11 @@ export class SequenceRecovery implements Timer {
   private claimedNextId: number;
   /**
    * The ID below which all IDs are known to be in use, according to the data directory or a trusted peer. Only reports
-   * until `unconfirmedUntil` count, so that a running node with the same name cannot prolong the recovery forever.
+   * until `reportsUntil` count, so that a running node with the same name cannot prolong the recovery forever.
    */
   private usedEnd: number;
+  /** In monotonic milliseconds. Undefined until a trusted peer's Status has covered this node's name. */
+  private reportsUntil: number | undefined;
   /** This node's next ID when it last made progress toward `usedEnd`, and that time in monotonic milliseconds. */
   private progress: { readonly nextId: number; readonly at: number };
   /**
@@ -145,7 +147,9 @@ export class SequenceRecovery implements Timer {
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
-    if (isTrusted && now <= this.unconfirmedUntil && reportedNextId > Math.max(this.usedEnd, this.nextId)) {
+    if (isTrusted && (reportedNextId > 1 || status.scope.kind === 'all'))
+      this.reportsUntil ??= now + MAX_TIMEOUT_FACTOR * this.settings.idRecoveryTimeout;
+    if (isTrusted && now <= (this.reportsUntil ?? now) && reportedNextId > Math.max(this.usedEnd, this.nextId)) {
       this.usedEnd = reportedNextId;
       this.progress = { nextId: this.nextId, at: now };
     }
@@ -230,14 +234,15 @@ export class SequenceRecovery implements Timer {
 
   /**
    * Extends the startup wait because peers are still returning rumors that this node published before it restarted.
-   * The extension is limited, because it also applies to rumors that no trusted peer has reported.
+   * Once a trusted peer has reported an ID, rumors beyond that ID extend the wait only up to a limit.
    */
   private extendWait(): void {
     const { idRecoveryTimeout } = this.settings;
-    this.context.timers.arm(
-      this,
-      Math.min(this.context.now + idRecoveryTimeout, this.startedAt + MAX_TIMEOUT_FACTOR * idRecoveryTimeout),
-    );
+    const { now, timers } = this.context;
+    const maxWait = MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
+    // A peer that is ahead replies with rumors. Until it reports its last ID, a short pause does not mark their end.
+    if (this.reportsUntil === undefined) timers.arm(this, now + maxWait);
+    else timers.arm(this, Math.min(now + idRecoveryTimeout, this.startedAt + maxWait));
   }
 
   /**
