@@ -341,7 +341,9 @@ func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, t
 	return wrap(err)
 }
 
-// Shutdown asks the node to stop gracefully, as SIGTERM does. To simulate a crash, use [Node.Kill].
+// Shutdown stops the node gracefully, as SIGTERM does. It returns when the node has handed over its messages, and fails
+// with reason HANDOVER_FAILED if messages may be lost. [Node.Close] does not wait for a handover. To simulate a crash,
+// use [Node.Kill].
 func (n *Node) Shutdown(ctx context.Context) error {
 	_, err := n.RPC.Shutdown(n.OutgoingContext(ctx), &pb.ShutdownRequest{})
 	return wrap(err)

@@ -12,6 +12,7 @@ x-node: &node
   build: &build { context: ../.., dockerfile: examples/containers/Dockerfile }
   depends_on: { create_key: { condition: service_completed_successfully } }
   restart: unless-stopped
+  stop_grace_period: 30s # The default of 10 s could interrupt the handover of a node's messages.
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

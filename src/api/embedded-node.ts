@@ -26,6 +26,7 @@ import type { LogEntryKind, SkippedRange } from '../core/rumors/log-entry.js';
 import { awaitRoute } from '../node/control/await-route.js';
 import { withBackpressure } from '../node/control/backpressure.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
+import { checkDrainReport } from '../node/control/drain-report.js';
 import { followSearch } from '../node/control/follow-files.js';
 import { requireMembership, updateTags } from '../node/control/membership.js';
 import { listVersionVector } from '../node/control/version-vector.js';
@@ -199,7 +200,8 @@ export class EmbeddedNode implements AsyncDisposable {
     try {
       if (options.uiPort !== undefined) await node.serve(options.uiPort, options);
     } catch (error) {
-      await node.close();
+      udp.close();
+      await udp.closed;
       throwPublicError(error);
     }
     return node;
@@ -454,14 +456,20 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Leaves the cluster gracefully if the node runs membership, and closes the sockets. Resolves when all resources have
-   * been released. Safe to call repeatedly.
+   * Stops the node gracefully. The node stops accepting messages, hands over the messages that no remaining neighbor
+   * has, leaves its cluster and closes its sockets. The handover takes at most the `drainTimeout` setting. Resolves when
+   * all resources have been released. Safe to call repeatedly.
+   *
+   * @throws {PeersterError} `HANDOVER_FAILED` if messages remain that are not on disk, and the cluster has other live
+   *   members or was never reached. The node is closed nevertheless. Other remaining messages cause a warning through
+   *   `onDiagnostic`.
    */
   close(): Promise<void> {
     return withPublicErrors(async () => {
-      await this.udp.leave();
+      const report = await this.udp.leave();
       await this.server?.close();
       await this.udp.closed;
+      checkDrainReport(report);
     });
   }
 

@@ -13,7 +13,7 @@ import type { ServiceHandlers } from './rpc-method.js';
  * the server as a whole, whose service name is the empty string.
  *
  * The status is SERVING until `shutdownSignal` is aborted. If `node` is given, the status is NOT_SERVING until the node
- * is ready to assign rumor IDs and has joined its cluster.
+ * is ready to assign rumor IDs and has joined its cluster, and while the node is draining.
  */
 export function createHealthService(
   services: readonly string[],

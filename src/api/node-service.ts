@@ -1,6 +1,7 @@
 // The implementation of NodeService for one node. Most handlers are in the `methods` directory.
 
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
+import { checkDrainReport } from '../node/control/drain-report.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import { updateTags } from '../node/control/membership.js';
 import { getScope } from './access/scope.js';
@@ -60,8 +61,10 @@ export function createNodeService(
   };
 }
 
-/** Leaves the cluster and closes the node in the next event-loop iteration, so that the response is sent first. */
-function shutdown({ control }: ServiceContext): ShutdownResponse {
+/** Drains the node, and closes it in the next event-loop iteration, so that the response is sent first. */
+async function shutdown({ control }: ServiceContext): Promise<ShutdownResponse> {
+  const report = await control.drain();
   setImmediate(() => void control.leave());
+  checkDrainReport(report);
   return {};
 }

@@ -7,10 +7,12 @@ import type { LogFields } from '../node/logging/log-options.js';
 import type { Io } from './io.js';
 
 /**
- * Maximum duration of a shutdown. The value is below the 30 s after which Kubernetes kills a process, so that the log
- * shows what happened.
+ * Maximum duration of a shutdown, unless a node may drain for longer. The value is below the 30 s after which
+ * Kubernetes kills a process, so that the log shows what happened.
  */
 const SHUTDOWN_TIMEOUT_MS = 20_000;
+/** Minimum time that a node gets to leave its cluster and save its data after its drain. */
+const MIN_CLOSE_TIMEOUT_MS = 5_000;
 /**
  * Maximum time to wait at shutdown for a slow reader to consume the output. A node must exit within 300 ms of SIGTERM.
  */
@@ -32,11 +34,15 @@ export class Daemon {
   readonly limits: LimitMonitor;
   private deadline: NodeJS.Timeout | undefined;
 
-  /** @param logsWarnings Whether to log the limits that the process reaches and the lines that it drops. */
+  /**
+   * @param logsWarnings Whether to log the limits that the process reaches and the lines that it drops.
+   * @param drainTimeout The `drainTimeout` setting of the command's node, in milliseconds.
+   */
   constructor(
     io: Io,
     private readonly format: LogFormatter,
     private readonly logsWarnings = true,
+    private readonly drainTimeout = 0,
   ) {
     this.limits = new LimitMonitor((_, message, fields) => this.warn(message, fields));
     // Record the loss later, because logging it writes to standard error, which may be in the middle of a flush.
@@ -52,12 +58,13 @@ export class Daemon {
 
   /** Starts the shutdown deadline. A stop signal does so automatically. */
   readonly beginShutdown = (): void => {
+    const timeout = Math.max(SHUTDOWN_TIMEOUT_MS, this.drainTimeout + MIN_CLOSE_TIMEOUT_MS);
     this.deadline ??= setTimeout(() => {
-      const message = `shutdown did not finish within ${SHUTDOWN_TIMEOUT_MS / 1_000} s; exiting anyway`;
+      const message = `shutdown did not finish within ${timeout / 1_000} s; exiting anyway`;
       this.err.write(`${this.format('error', message, {})}\n`);
       this.close();
       process.exit(1);
-    }, SHUTDOWN_TIMEOUT_MS).unref();
+    }, timeout).unref();
   };
 
   /**

@@ -43,8 +43,12 @@ export interface Io {
    *
    * The first call installs the signal handlers. After the signal has been aborted, another stop request exits the
    * process immediately, unless it is a duplicate of the first request.
+   *
+   * @param endWait Called when the command should stop without waiting for other nodes: on another stop request, and
+   *   before the signal is aborted because standard input has closed. If the function returns true, it has ended a wait,
+   *   and the process does not exit immediately.
    */
-  stopSignal(): AbortSignal;
+  stopSignal(endWait?: () => boolean): AbortSignal;
 }
 
 /**
@@ -203,24 +207,29 @@ function writesToTerminal(): boolean {
 const DUPLICATE_SIGNAL_MS = 250;
 
 let stopController: AbortController | undefined;
+let endCommandWait = (): boolean => false;
 
-function stopSignal(): AbortSignal {
+function stopSignal(endWait = endCommandWait): AbortSignal {
+  endCommandWait = endWait;
   if (stopController !== undefined) return stopController.signal;
   const controller = new AbortController();
   stopController = controller;
   let stoppedAt = 0;
   const stop = (status: number) => () => {
     if (!controller.signal.aborted) stoppedAt = performance.now();
-    else if (performance.now() - stoppedAt > DUPLICATE_SIGNAL_MS) process.exit(status);
+    else if (performance.now() - stoppedAt > DUPLICATE_SIGNAL_MS && !endCommandWait()) process.exit(status);
     controller.abort();
   };
   process.on('SIGTERM', stop(143));
   process.on('SIGINT', stop(130));
   // Closing a terminal can send SIGHUP more than once, so a repeated SIGHUP does not cut the shutdown short.
   if (writesToTerminal()) process.on('SIGHUP', () => controller.abort());
+  const onStdinClosed = (): void => {
+    if (!endCommandWait()) stop(0)();
+  };
   // The parent of an isolated process disconnects when it is stopped or dies.
   if (process.connected) process.once('disconnect', stop(130));
-  if (process.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) process.stdin.on('close', stop(0)).resume();
+  if (process.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) process.stdin.on('close', onStdinClosed).resume();
   return controller.signal;
 }
 

@@ -3,6 +3,7 @@
 //   `Broadcast`        rumors, acknowledgments, anti-entropy and catching up (node/broadcast.ts)
 //   `Membership`       links between members and failure detection (membership/membership.ts)
 //   `UnicastServices`  private messages, file sharing and search (node/unicast-services.ts)
+//   `Drain`            the handover of messages before a graceful stop (node/drain.ts)
 //   `SimpleMode`       flooding without IDs, which replaces `Broadcast` if it is enabled
 //   `Mode`             the rules that differ inside and outside a cluster (mode.ts)
 //
@@ -21,6 +22,7 @@ import type { PublishedRequest } from './mode.js';
 import { ClusterMode } from './modes/cluster-mode.js';
 import { CourseMode } from './modes/course-mode.js';
 import { Broadcast } from './node/broadcast.js';
+import { Drain, type DrainReport } from './node/drain.js';
 import { type NodeOptions, NodeRuntime } from './node/runtime.js';
 import { challengeIfUnvalidated } from './node/status-responder.js';
 import { UnicastServices } from './node/unicast-services.js';
@@ -39,6 +41,7 @@ import {
   isStatusPacket,
   type Packet,
   type RouteControlPacket,
+  type Rumor,
   type Want,
 } from './protocol/packet.js';
 import type { Settings } from './protocol/settings.js';
@@ -72,6 +75,8 @@ export class Node {
   private readonly fileHost: NodeOptions['fileHost'];
   /** The node's view of its cluster, or undefined if membership is disabled. Other nodes do not have the field. */
   declare readonly membership: Membership | undefined;
+  /** The handover before a graceful stop. A node that has not started to stop does not have the field. */
+  declare private handover: Drain | undefined;
 
   constructor(options: NodeOptions) {
     const { cluster, simple, storage, strategy = BUILT_IN_STRATEGIES.mongering } = options;
@@ -138,14 +143,16 @@ export class Node {
       if (isRumor(packet)) parts.stalls?.onDropped(packet, 'busy');
       return 'busy';
     }
+    if (this.drainReport !== undefined && this.wouldAppend(packet)) return 'busy';
     if (isStatusPacket(packet)) {
       broadcast.receiveStatus(packet, from);
+      this.handover?.onStatus(packet, from);
       return this.routeDiscovery?.onStatus(from);
     }
     switch (packet.kind) {
       case 'rumor':
       case 'routeRumor':
-        return broadcast.isDeciding(packet.origin, from) ? 'busy' : broadcast.receiver.receive(packet, from);
+        return broadcast.isDeciding(packet.origin, from) ? 'busy' : this.receiveRumor(packet, from);
       case 'tree':
         return broadcast.receiveTreeStatus(packet, from);
       case 'checkpoint':
@@ -170,9 +177,15 @@ export class Node {
     }
   }
 
+  private receiveRumor(rumor: Rumor, from: Peer): DropReason | void {
+    const reason = this.broadcast.receiver.receive(rumor, from);
+    this.handover?.onRumor(rumor, from);
+    return reason;
+  }
+
   /**
    * Returns whether a packet would add a message to the log. Such packets are dropped while the log's write buffer is
-   * full. They are not acknowledged either, because a Status would make the sender retransmit immediately.
+   * full, and after a drain. They are not acknowledged, because a Status would make the sender retransmit immediately.
    */
   private wouldAppend(packet: Packet): boolean {
     if (isRumor(packet)) return packet.id >= this.nextId(packet.origin);
@@ -202,6 +215,7 @@ export class Node {
   /** Ends an event-loop iteration. Releases the rumors that were waiting, and sends the batched acknowledgments. */
   endIteration(): void {
     this.broadcast.endIteration();
+    this.handover?.check();
   }
 
   /** Monotonic time at which the host must next wake the node, in milliseconds, or Infinity if no timer is armed. */
@@ -219,9 +233,11 @@ export class Node {
    * @param request The client request, which travels with the message in a cluster so that nodes recognize a retry.
    * @returns The position of the message in the log.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, DISK_FAILED if the disk is full,
-   *   INVALID_REQUEST for an invalid topic, or INVALID_STATE for a topic or a binary payload outside a cluster.
+   *   INVALID_REQUEST for an invalid topic, INVALID_STATE for a topic or a binary payload outside a cluster, or CLOSED
+   *   if the node is draining.
    */
   publish(message: string | Content, request?: PublishedRequest): number {
+    this.checkAccepting();
     const content = typeof message === 'string' ? createContent(message) : message;
     this.parts.mode.checkContent?.(content);
     validateAttributes(content);
@@ -231,6 +247,48 @@ export class Node {
     if (this.simpleMode === undefined) this.broadcast.publish(content, request);
     else this.simpleMode.publish(content);
     return position;
+  }
+
+  private checkAccepting(): void {
+    if (this.isDraining) throw new PeersterError('CLOSED', 'the node is stopping and accepts no more messages');
+  }
+
+  /**
+   * Starts a graceful stop, unless one is in progress. The node stops accepting messages from clients, hands over its
+   * messages, and then leaves its cluster. The host must keep the node running until `drainReport` is set and, with
+   * membership, until the node has left.
+   */
+  drain(): void {
+    const { progress, membership } = this;
+    this.handover ??= new Drain(this.parts, { progress, membership, router: () => this.unicastServices?.router });
+  }
+
+  /** Stops waiting for the handover that `drain` has started, and sets `drainReport`. */
+  endDrain(): void {
+    this.handover?.end();
+  }
+
+  /** Accepts messages again after a drain. A testbed calls this method when it restarts a node with its memory. */
+  cancelDrain(): void {
+    if (this.handover === undefined) return;
+    this.handover.end();
+    this.handover = undefined;
+    this.parts.vector.setDraining(false);
+  }
+
+  /** Whether `drain` has been called. */
+  get isDraining(): boolean {
+    return this.handover !== undefined;
+  }
+
+  /** The outcome of the drain, or undefined if no drain has ended. */
+  get drainReport(): DrainReport | undefined {
+    return this.handover?.report;
+  }
+
+  /** Returns the number of messages that the drain has yet to hand over. */
+  countRemainingMessages(): number {
+    return this.handover?.countRemaining() ?? 0;
   }
 
   /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or cannot save it. */
@@ -266,7 +324,14 @@ export class Node {
 
   /** The services for private messages, search and file sharing, which are created on first access. */
   get services(): UnicastServices {
-    this.unicastServices ??= new UnicastServices(this.parts, this.routes, this.discovery, this.fileHost, this.simple);
+    this.unicastServices ??= new UnicastServices(
+      this.parts,
+      this.routes,
+      this.discovery,
+      this.fileHost,
+      this.simple,
+      () => this.checkAccepting(),
+    );
     return this.unicastServices;
   }
 

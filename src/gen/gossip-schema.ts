@@ -42,6 +42,7 @@ export const GOSSIP_SCHEMA = {
     7: ['neighbors', 'bytes'],
     8: ['chooses_neighbors', 'bool'],
     9: ['departure', 'uint32'],
+    10: ['draining', 'bool'],
   },
   MemberTag: {
     1: ['key', 'text'],

@@ -32,7 +32,8 @@ const TAGS = 0x32;
 const NEIGHBORS = 0x3a;
 const CHOOSES_NEIGHBORS = 0x40;
 const DEPARTURE = 0x48;
-const RECORD_KNOWN = 0b11_1111_1110;
+const DRAINING = 0x50;
+const RECORD_KNOWN = 0b111_1111_1110;
 
 const KEY = 0x0a;
 const VALUE = 0x12;
@@ -97,7 +98,7 @@ function readRecord(reader: ProtobufReader): MemberRecord {
   let neighbors: string[] = [];
   let [name, epoch, address] = ['', '', ''];
   let [startedAt, sequence, departure] = [0, 0, 0];
-  let choosesNeighbors = false;
+  let [choosesNeighbors, isDraining] = [false, false];
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === EPOCH) epoch = toHex(reader.view());
@@ -109,6 +110,7 @@ function readRecord(reader: ProtobufReader): MemberRecord {
     else if (tag === NEIGHBORS) neighbors = splitEpochs(reader.view());
     else if (tag === CHOOSES_NEIGHBORS) choosesNeighbors = reader.uint32() !== 0;
     else if (tag === DEPARTURE) departure = reader.uint32();
+    else if (tag === DRAINING) isDraining = reader.uint32() !== 0;
     else reader.skip(tag, RECORD_KNOWN);
   }
   return {
@@ -121,6 +123,7 @@ function readRecord(reader: ProtobufReader): MemberRecord {
     neighbors,
     choosesNeighbors,
     departure: departure < DEPARTURES.length ? DEPARTURES[departure] : 'left',
+    ...(isDraining && { isDraining }),
   };
 }
 
@@ -184,7 +187,7 @@ function writeRecord(record: MemberRecord, target: Uint8Array, offset: number): 
   }
   end = writeBytesField(target, end, NEIGHBORS, hexToBytes(record.neighbors.join('')));
   if (record.choosesNeighbors) end = writeUintField(target, end, CHOOSES_NEIGHBORS, 1);
-  return record.departure === undefined
-    ? end
-    : writeUintField(target, end, DEPARTURE, DEPARTURES.indexOf(record.departure));
+  if (record.departure !== undefined)
+    end = writeUintField(target, end, DEPARTURE, DEPARTURES.indexOf(record.departure));
+  return record.isDraining ? writeUintField(target, end, DRAINING, 1) : end;
 }

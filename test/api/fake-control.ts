@@ -141,7 +141,9 @@ export class FakeControl implements NodeControl {
     unsupported();
   }
 
-  async leave(): Promise<void> {
+  async drain(): Promise<undefined> {}
+
+  async leave(): Promise<undefined> {
     this.close();
   }
 

@@ -545,7 +545,12 @@ export class Node implements AsyncDisposable {
     for await (const { data } of this.rpc.readFile({ metahash }, options)) yield data;
   }
 
-  /** Shuts the node down gracefully, like SIGTERM. */
+  /**
+   * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. {@link Node.close} does not
+   * wait for a handover.
+   *
+   * @throws {PeersterError} `HANDOVER_FAILED` if messages may be lost.
+   */
   async shutdown(options: CallOptions = {}): Promise<void> {
     await this.rpc.shutdown({}, options);
   }

@@ -9,8 +9,10 @@ import { type ServeNodeOptions, serveNode } from '../../api/serve-node.js';
 import { checkBindHost, describeBindError } from '../../api/server/bind.js';
 import type { ListeningServer } from '../../api/server/listen.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import type { DrainReport } from '../../core/node/drain.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { checkDrainReport } from '../../node/control/drain-report.js';
 import { createEventLogger, loggedEventKinds } from '../../node/logging/event-logger.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../../node/logging/line-formatter.js';
@@ -26,7 +28,7 @@ import type { AttachableServer } from '../../testbed/engines/attached/node/attac
 import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
-import { Daemon } from '../daemon.js';
+import { Daemon, type LogFormatter } from '../daemon.js';
 import { commandWithGoFlags, type FlagValues } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
@@ -55,7 +57,8 @@ export const nodeCommand = commandWithGoFlags({
 async function run(values: FlagValues, io: Io): Promise<number> {
   const options = parseNodeArguments(values);
   const logOptions = { ...options, name: options.name ?? options.defaultName };
-  const daemon = new Daemon(io, (...entry) => formatLogLine(logOptions, ...entry), options.level !== 'error');
+  const format: LogFormatter = (...entry) => formatLogLine(logOptions, ...entry);
+  const daemon = new Daemon(io, format, options.level !== 'error', options.settings.drainTimeout);
   const { stop, out: lineWriter, err: logWriter, limits } = daemon;
   const logger = new Logger({ ...logOptions, to: logWriter });
   if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
@@ -70,7 +73,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
       stopRequestedAt = performance.now();
       if (isClosing && attachable === undefined) daemon.beginShutdown();
     };
-    await new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable).run();
+    const runner = new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable);
+    io.stopSignal(() => runner.skipHandover());
+    await runner.run();
     return 0;
   } catch (error) {
     if (options.format !== 'json') throw error;
@@ -92,6 +97,9 @@ class NodeRunner {
   private readonly stopped: Promise<undefined>;
   private server: (ListeningServer & Partial<AttachableServer>) | undefined;
   private web: WebServer | undefined;
+  /** The running instance, if any. */
+  private node: UdpNode | undefined;
+  private isHandoverSkipped = false;
 
   /**
    * @param options Updated with the name and ports of the first instance, so that later instances reuse them.
@@ -105,6 +113,12 @@ class NodeRunner {
     private readonly attachable: AttachableNode | undefined,
   ) {
     this.stopped = whenAborted(stop);
+  }
+
+  /** Ends the handover of the node's messages, or prevents a later one. Returns whether a handover was in progress. */
+  skipHandover(): boolean {
+    this.isHandoverSkipped = true;
+    return this.node?.skipDrain() ?? false;
   }
 
   async run(): Promise<void> {
@@ -143,6 +157,8 @@ class NodeRunner {
     const { options, outputs, attachable } = this;
     let metrics: NodeMetricsServer | undefined;
     let shouldExit = false;
+    let report: DrainReport | undefined;
+    this.node = node;
     try {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.
       failed.throwIfAborted();
@@ -160,8 +176,10 @@ class NodeRunner {
       failed.throwIfAborted(); // A node cannot disseminate rumors after its custom strategy has failed.
     } finally {
       const isClosing = node.closing.aborted;
+      // An instance that is replaced or has failed does not wait for a handover.
+      if (this.isHandoverSkipped || !shouldExit) node.skipDrain();
       // An attached run replaces an instance to simulate a crash, which the other members must not learn in advance.
-      if (attachable?.isAttached !== true) await node.leave();
+      if (attachable?.isAttached !== true || this.stop.aborted) report = await node.leave();
       this.onEnd(isClosing);
       node.close();
       outputs.lineWriter.flush();
@@ -172,6 +190,7 @@ class NodeRunner {
       await metrics?.close(); // Close this server last so that probes can report the shutdown.
     }
     if (node.failure !== undefined) throw new Error(node.failure.message);
+    checkDrainReport(report);
     return shouldExit;
   }
 

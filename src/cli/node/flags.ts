@@ -266,6 +266,9 @@ export const NODE_USAGE = `Usage: peerster node [FLAGS]
 Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to
 standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, …)
 and logs to standard error.
+
+Before it stops, the node hands over the messages that no remaining neighbor
+has, for at most 15 s (-set=drainTimeout=MS). A second signal ends the wait.
 `;
 
 export const NODE_HELP_FOOTER = `Examples:
@@ -278,7 +281,9 @@ export const NODE_HELP_FOOTER = `Examples:
     -join=seeds.example.org:5000 -cluster-key=cluster.key
 
 Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
-start (for example, because a port or its name is in use); 2 for invalid flags.
+start (for example, because a port or its name is in use), or stops with
+messages that its cluster is missing and that are not on disk; 2 for invalid
+flags.
 `;
 
 /**

@@ -24,6 +24,9 @@ import type { Delivery } from './delivery.js';
 /** The origins that a query or a watch covers: this node's current origin, or all origins. */
 export type ProgressScope = 'own' | 'all';
 
+/** Returns whether the rumors that a neighbor has count as replicated. */
+type PeerFilter = (peer: Peer) => boolean;
+
 /** A caller's wait for the backlog to shrink. */
 export interface ProgressWatch {
   cancel(): void;
@@ -40,6 +43,8 @@ export class ProgressTracker implements Timer {
   private readonly nextIds = new Map<Origin, Map<Peer, number>>();
   /** The open watches, by scope. */
   private readonly watches = { own: new Set<ProgressWatch>(), all: new Set<ProgressWatch>() };
+  /** The filter of an open watch, which selects the neighbors that count. */
+  private counts: PeerFilter | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -68,7 +73,7 @@ export class ProgressTracker implements Timer {
     if (origin.isStale) return origin.nextId;
     let end = 1;
     for (const [peer, nextId] of this.nextIds.get(origin) ?? [])
-      if (nextId > end && this.isReachable(this.parts.peers.find(peer))) end = nextId;
+      if (nextId > end && this.isReachable(this.parts.peers.find(peer)) && this.counts?.(peer) !== false) end = nextId;
     return end;
   }
 
@@ -156,10 +161,17 @@ export class ProgressTracker implements Timer {
   /**
    * Polls the neighbors about the backlog until the watch is canceled. Each reply also makes this node send the rumors
    * that the neighbor is missing, regardless of the dissemination strategy.
+   *
+   * @param counts Excludes neighbors from all queries while the watch is open.
    */
-  watch(scope: ProgressScope): ProgressWatch {
+  watch(scope: ProgressScope, counts?: PeerFilter): ProgressWatch {
     const { timers, now } = this.parts.context;
-    const watch: ProgressWatch = { cancel: () => void this.watches[scope].delete(watch) };
+    const cancel = (): void => {
+      this.watches[scope].delete(watch);
+      if (this.counts === counts) this.counts = undefined;
+    };
+    const watch: ProgressWatch = { cancel };
+    this.counts ??= counts;
     // Wait for the next event-loop iteration, or the poll would be sent before the rumors that it asks about.
     if (this.watches[scope].size === 0) timers.armBy(this, now + 1);
     this.watches[scope].add(watch);

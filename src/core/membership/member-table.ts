@@ -203,6 +203,11 @@ export class MemberTable implements LinkState, Timer {
     if (this.context.now - this.firstRefusalAt >= timeout) this.yieldName(address);
   }
 
+  /** Publishes that this node is about to leave. */
+  announceDrain(): void {
+    if (!this.isLeaving) this.publish({ isDraining: true });
+  }
+
   /** Publishes this node's departure. Does nothing if the node is already leaving. */
   leave(departure: NonNullable<MemberRecord['departure']> = 'left'): void {
     if (this.isLeaving) return;
@@ -240,7 +245,7 @@ export class MemberTable implements LinkState, Timer {
     this.arm();
   }
 
-  private get isLeaving(): boolean {
+  get isLeaving(): boolean {
     return this.self.departure !== undefined;
   }
 

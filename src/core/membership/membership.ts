@@ -58,6 +58,7 @@ export class Membership {
   /** Processes a neighbor's member records. */
   onUpdate(packet: MemberUpdate, from: Peer): void {
     this.table.receive(packet, from);
+    if (this.table.self.isDraining && !this.isLeaving) this.overlay.wake(); // The neighbors may be draining too.
   }
 
   /** This node's tags. */
@@ -99,6 +100,30 @@ export class Membership {
   /** Whether the node has reached a seed, is a seed itself, or has rejoined the members of its previous run. */
   get hasJoined(): boolean {
     return this.overlay.hasJoined;
+  }
+
+  /** Whether the node is still trying to reach its cluster. A seed that has other seeds tries although it is ready. */
+  get isJoining(): boolean {
+    return !this.hasJoined || this.overlay.isAwaitingFirstLink;
+  }
+
+  /** Whether another member is alive and is not draining. */
+  get hasRemainingMembers(): boolean {
+    const { table } = this;
+    return this.list().some(
+      ({ epoch, state }) => state === 'alive' && epoch !== table.self.epoch && !table.recordOf(epoch)?.isDraining,
+    );
+  }
+
+  /** Announces that this node is handing over its messages and will then leave. */
+  announceDrain(): void {
+    this.table.announceDrain();
+    if (!this.isLeaving) this.overlay.wake();
+  }
+
+  /** Whether the node has announced its departure. */
+  get isLeaving(): boolean {
+    return this.table.isLeaving;
   }
 
   /** Announces that this node is leaving. The host should keep the node running until `hasLeft` is true. */

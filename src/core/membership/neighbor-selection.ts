@@ -147,7 +147,7 @@ export class NeighborSelection {
     this.growAt = 0;
     if (this.links.count === 0) this.healNow();
     for (const record of this.sample(table.reachable, STANDBY_MEMBERS / 4))
-      if (record.choosesNeighbors)
+      if (record.choosesNeighbors && !record.isDraining)
         setBounded(this.standby, record.address, contactAt(record.address, record.epoch), STANDBY_MEMBERS);
     // The address that the neighbor advertises may be unreachable from this node, unlike the address of the link.
     const record = table.recordOf(epoch);
@@ -172,7 +172,18 @@ export class NeighborSelection {
     if (!this.table.self.choosesNeighbors) return next;
     const healthy = this.links.healthyCount;
     if (now >= this.healAt) this.heal(healthy === 0);
-    return Math.min(next, this.dialJoins(), this.followRedirects(), this.grow(healthy), this.healAt);
+    return Math.min(next, this.dialJoins(), this.followRedirects(), this.grow(this.countLasting(healthy)), this.healAt);
+  }
+
+  /**
+   * Returns the number of links that count toward `minNeighbors`. A draining node needs just one link, but to a member
+   * that is not draining, because its other links are about to close.
+   */
+  private countLasting(healthy: number): number {
+    const { links, table } = this;
+    if (!table.self.isDraining) return healthy;
+    const isLasting = (link: MemberLink): boolean => links.isHealthy(link) && !table.recordOf(link.epoch)?.isDraining;
+    return [...links.all].some(isLasting) ? Number.POSITIVE_INFINITY : 0;
   }
 
   private dialFixedPeers(): number {
@@ -308,8 +319,8 @@ export class NeighborSelection {
   /** Returns the reachable members that may become neighbors. */
   private listCandidates(): readonly MemberRecord[] {
     return this.table.reachable.filter(
-      ({ epoch, choosesNeighbors, departure }) =>
-        choosesNeighbors && departure === undefined && this.links.findByEpoch(epoch) === undefined,
+      ({ epoch, choosesNeighbors, isDraining, departure }) =>
+        choosesNeighbors && !isDraining && departure === undefined && this.links.findByEpoch(epoch) === undefined,
     );
   }
 

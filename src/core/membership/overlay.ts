@@ -88,6 +88,11 @@ export class Overlay implements LinkStateListener, Timer {
     return (this.isJoined ||= (this.isRejoining && this.hasHadLink) || this.selection.hasReachedSeed);
   }
 
+  /** Whether the node has addresses to dial, but has never had a link. */
+  get isAwaitingFirstLink(): boolean {
+    return !this.hasHadLink && this.table.self.choosesNeighbors;
+  }
+
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
     this.isJoined ||= isSeed;
     this.selection.setSeeds(addresses);

@@ -40,12 +40,13 @@ function examine(record: MemberRecord): RecordInfo {
   const { name, epoch, startedAt, sequence, address, tags, neighbors, choosesNeighbors, departure = '' } = record;
   const pairs = formatTags(tags);
   const fields = [epoch, sequence, name, startedAt, address, neighbors.join(''), choosesNeighbors, departure, ...pairs];
+  if (record.isDraining) fields.push('draining');
   const variableBytes = utf8Length(name) + utf8Length(address) + sizeOfTags(tags) + EPOCH_BYTES * neighbors.length;
   return {
     isValid: isValid(record),
     hash: fingerprint(fields.join('\n')) | 0,
     range: (Number.parseInt(epoch.slice(0, 2), 16) * SUMMARY_RANGES) >> 8,
-    bytes: RECORD_OVERHEAD_BYTES + TAG_OVERHEAD_BYTES * pairs.length + variableBytes,
+    bytes: RECORD_OVERHEAD_BYTES + TAG_OVERHEAD_BYTES * pairs.length + variableBytes + (record.isDraining ? 2 : 0),
   };
 }
 

@@ -34,6 +34,8 @@ export class UnicastServices {
     discovery: RouteDiscovery,
     private readonly fileHost: ((name: string) => FileHost) | undefined,
     private readonly isSimple: boolean,
+    /** Throws if the node accepts no more messages from its clients. */
+    private readonly checkAccepting: () => void,
   ) {
     const { context, settings, peers, rumors } = parts;
     const flood = new SearchFlooder(context, peers);
@@ -58,9 +60,10 @@ export class UnicastServices {
    * Sends a private message to one node. Call `findRoute` first if the node may have no route to the destination.
    *
    * @returns The position of the message in the log.
-   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or NO_ROUTE, or DISK_FAILED if the disk is full.
+   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG, NO_ROUTE or CLOSED, or DISK_FAILED if the disk is full.
    */
   sendPrivate(text: string, destination: string): number {
+    this.checkAccepting();
     validateMessageText(text);
     this.parts.rumors.log.checkDiskSpace();
     const [resolved = destination] = this.routes.resolveDestinations([destination]);

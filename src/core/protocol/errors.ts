@@ -34,6 +34,7 @@ export type ErrorCode =
   | 'SOURCES_UNRESPONSIVE'
   | 'DISK_FAILED'
   | 'WRITE_FAILED'
+  | 'HANDOVER_FAILED'
   | 'DOWNLOAD_CANCELED'
   | 'TIMED_OUT'
   | 'UNSUPPORTED'
@@ -50,7 +51,7 @@ export type ErrorCode =
 
 /**
  * An error with a machine-readable code. The failed operation had no effect, unless the code is WRITE_FAILED, which
- * means that the outcome is unknown.
+ * means that the outcome is unknown, or HANDOVER_FAILED, after which the node has stopped.
  */
 export class PeersterError extends Error {
   readonly code: ErrorCode;

@@ -407,6 +407,8 @@ export const Capability = {
   fragments: 64,
   /** The node answers checkpoints. Every node that supports fragments does, so the two share a bit. */
   streams: 64,
+  /** Not a capability. The node is about to stop, so other nodes must not rely on it to keep their messages. */
+  draining: 128,
 } as const;
 
 /** The capabilities that do not depend on a node's strategy. Every member of a cluster has them. */

@@ -261,6 +261,16 @@ export const SETTING_DEFINITIONS = {
     min: 0,
     max: 60_000,
   },
+  drainTimeout: {
+    type: 'duration',
+    description:
+      'Maximum time that a node spends on handing over its messages to its neighbors when it is stopped gracefully. ' +
+      'The node stops sooner if the handover is complete or makes no progress. ' +
+      'Keep it at least 10 s below the time after which the process is killed, which is 30 s by default in Kubernetes.',
+    default: 15_000,
+    min: 100,
+    max: 3_600_000,
+  },
   historyTimeout: {
     type: 'duration',
     description:

@@ -5,7 +5,15 @@
 // emulated networks, and let the codec and the receiver recognize an unchanged Status by identity.
 
 import { lowerBound } from '../collections.js';
-import { ALL_ORIGINS, LISTED_ORIGINS, type Status, type StatusScope, status, type Want } from '../protocol/packet.js';
+import {
+  ALL_ORIGINS,
+  Capability,
+  LISTED_ORIGINS,
+  type Status,
+  type StatusScope,
+  status,
+  type Want,
+} from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from './origin.js';
 import type { RumorStore } from './rumor-store.js';
@@ -21,8 +29,15 @@ export class LocalVersionVector {
 
   constructor(
     private readonly rumors: RumorStore,
-    readonly capabilities: number,
+    public capabilities: number,
   ) {}
+
+  /** Sets or clears the `draining` bit in all later Statuses. A node without extensions announces nothing. */
+  setDraining(isDraining: boolean): void {
+    if (this.capabilities === 0) return;
+    this.capabilities = isDraining ? this.capabilities | Capability.draining : this.capabilities & ~Capability.draining;
+    this.fullStatus = lastTruncated = undefined;
+  }
 
   /** Returns a Status with every origin that has rumors, in order of first appearance. */
   all(): Status {

@@ -84,6 +84,8 @@ interface RelayedPacket {
 
 /** Sends and forwards the unicast packets of one node, and repairs the routes that they use. */
 export class RouteRepair implements PacketRouter, Timer {
+  /** Number of private messages that were given up without an acknowledgment. */
+  undeliveredCount = 0;
   private readonly router: Router;
   /** The held packets, oldest first. */
   private readonly held = new Set<HeldPacket>();
@@ -105,6 +107,11 @@ export class RouteRepair implements PacketRouter, Timer {
     private readonly discovery: RouteDiscovery,
   ) {
     this.router = new Router(parts.context, parts.peers, Math.max(parts.settings.hopLimit, LIMITS.hops));
+  }
+
+  /** Number of held private messages, including those that this node forwards for other nodes. */
+  get heldMessageCount(): number {
+    return [...this.held].filter(({ packet }) => packet.kind === 'private').length;
   }
 
   hasRoute(destination: string): boolean {
@@ -345,7 +352,9 @@ export class RouteRepair implements PacketRouter, Timer {
     const { packet, from = held.nextHop } = held;
     this.release(held);
     if (from !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason: 'no-route', from, bytes: 0 });
-    if (packet.kind === 'private') this.emit(packet.destination, 'undelivered');
+    if (packet.kind !== 'private') return;
+    this.undeliveredCount++;
+    this.emit(packet.destination, 'undelivered');
   }
 
   /** Returns the discovery for a destination, which is started if necessary, or undefined if none can be started. */

@@ -1,5 +1,6 @@
 // The listeners, waits, joining and shutdown that the UDP node and the emulator's nodes have in common.
 
+import type { DrainReport } from '../../core/node/drain.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -14,7 +15,7 @@ const MIN_JOIN_TIMEOUT_MS = 10_000;
 export const MAX_JOIN_ADDRESSES = 64;
 /** Maximum number of seeds that an error message lists. */
 const MAX_LISTED_SEEDS = 5;
-/** Maximum duration of `leave`. The protocol gives up sooner, unless the node is paused meanwhile. */
+/** Maximum wait for a departure to be acknowledged. The protocol gives up sooner, unless the node is paused meanwhile. */
 const MAX_LEAVE_MS = 2_000;
 
 /**
@@ -32,7 +33,8 @@ export abstract class NodeControlBase {
   private readonly waiters = new Map<(reason?: Error) => void, (node: Node) => boolean>();
   private readonly closeController = new AbortController();
   private lastVersion = -1;
-  private leaving: Promise<void> | undefined;
+  private draining: Promise<DrainReport | undefined> | undefined;
+  private leaving: Promise<DrainReport | undefined> | undefined;
 
   abstract readonly clock: NodeClock;
   protected abstract readonly node: Node;
@@ -124,14 +126,41 @@ export abstract class NodeControlBase {
     return [...new Set(seeds)];
   }
 
-  leave(): Promise<void> {
-    this.leaving ??= this.leaveAndClose();
-    return this.leaving;
+  drain(): Promise<DrainReport | undefined> {
+    return (this.draining ??= this.handOver());
   }
 
-  private async leaveAndClose(): Promise<void> {
+  leave(): Promise<DrainReport | undefined> {
+    return (this.leaving ??= this.leaveAndClose());
+  }
+
+  /** Stops waiting for the handover, or prevents one that has not started. Returns whether one was in progress. */
+  skipDrain(): boolean {
+    this.draining ??= Promise.resolve(undefined);
+    const { isDraining, drainReport } = this.node;
+    if (!isDraining || drainReport !== undefined || this.closing.aborted) return false;
+    this.command((node) => node.endDrain());
+    return true;
+  }
+
+  /** Runs the drain. Called at most once. */
+  protected async handOver(): Promise<DrainReport | undefined> {
+    const { node } = this;
     try {
-      const { membership } = this.node;
+      this.command(() => node.drain());
+      await this.untilOrTimeout(() => node.drainReport !== undefined, node.settings.drainTimeout);
+      this.command(() => node.endDrain());
+    } catch (error) {
+      // A paused or closed node cannot hand over anything.
+      if (!(error instanceof PeersterError)) throw error;
+    }
+    return node.drainReport;
+  }
+
+  private async leaveAndClose(): Promise<DrainReport | undefined> {
+    const { membership } = this.node;
+    const report = await this.drain();
+    try {
       if (membership !== undefined) {
         this.command(() => membership.leave());
         await this.untilOrTimeout(() => membership.hasLeft, MAX_LEAVE_MS);
@@ -141,6 +170,7 @@ export abstract class NodeControlBase {
       if (!(error instanceof PeersterError)) throw error;
     }
     this.close();
+    return report;
   }
 
   /** Waits like `until` and lets virtual time advance meanwhile. Returns false if `ms` milliseconds pass first. */

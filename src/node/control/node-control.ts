@@ -4,6 +4,7 @@
 // RPC handlers serve real and emulated nodes.
 
 import type { LocalFile } from '../../core/files/catalog.js';
+import type { DrainReport } from '../../core/node/drain.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
@@ -178,10 +179,16 @@ export interface NodeControl {
    */
   join(addresses: readonly string[], options?: JoinOptions): Promise<readonly string[]>;
   /**
-   * Announces to the other members that the node is leaving, waits briefly for its neighbors to acknowledge that, and
-   * then calls `close`. A node without membership closes immediately. The promise never rejects.
+   * Stops accepting messages, and hands over the messages that no remaining neighbor has. Call `leave` afterward.
+   *
+   * @returns The outcome, or undefined if the node is paused or closed, or skips the drain. The promise never rejects.
    */
-  leave(): Promise<void>;
+  drain(): Promise<DrainReport | undefined>;
+  /**
+   * Stops the node gracefully: calls `drain`, waits briefly for the neighbors of a member to acknowledge its departure,
+   * and calls `close`. Returns the result of `drain`.
+   */
+  leave(): Promise<DrainReport | undefined>;
   /** Resolves when `condition` holds. It is checked after each batch of steps. Rejects as `ready` does. */
   until(condition: (node: Node) => boolean, signal?: AbortSignal): Promise<void>;
   /** Converts a time on the node's monotonic clock to milliseconds since the Unix epoch. */

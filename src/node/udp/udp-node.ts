@@ -14,6 +14,7 @@
 
 import { randomInt } from 'node:crypto';
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
+import type { DrainReport } from '../../core/node/drain.js';
 import type { Node, NodeOptions, PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
@@ -26,6 +27,7 @@ import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
 import { NODE_CIPHER_SUITE } from '../cipher-suite.js';
 import type { ClusterKeyFile } from '../cluster-key-file.js';
+import { describeRemainingMessages } from '../control/drain-report.js';
 import type { DiskWithSyncHook, FileControl, JoinOptions, NodeControl, NodeInfo } from '../control/node-control.js';
 import { NodeControlBase } from '../control/node-control-base.js';
 import type { LimitMonitor } from '../limit-monitor.js';
@@ -50,6 +52,9 @@ import {
   receiveBufferErrorCount,
   type UdpSocket,
 } from './udp-socket.js';
+
+/** Interval between the log entries about a drain that is still in progress, in milliseconds. */
+const DRAIN_LOG_INTERVAL_MS = 1_000;
 
 /** A node that gossips over a UDP socket. Create instances with `openUdpNode`. */
 export class UdpNode extends NodeControlBase implements NodeControl {
@@ -197,6 +202,18 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
   wallTime(at: number): number {
     return this.clock.toWall(at);
+  }
+
+  /** Runs the drain, and logs its progress and any warning. The caller of `leave` reports a failure. */
+  protected override async handOver(): Promise<DrainReport | undefined> {
+    const { report } = this.parts;
+    const logProgress = (): void =>
+      report('warn', 'handing over messages before stopping', { remaining: this.node.countRemainingMessages() });
+    const timer = setInterval(logProgress, DRAIN_LOG_INTERVAL_MS);
+    const outcome = await super.handOver().finally(() => clearInterval(timer));
+    if (outcome !== undefined && outcome.remainingMessages > 0 && !outcome.isFailure)
+      report('warn', describeRemainingMessages(outcome), { remaining: outcome.remainingMessages });
+    return outcome;
   }
 
   close(): void {

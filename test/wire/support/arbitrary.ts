@@ -189,20 +189,22 @@ const history = fc
   .map((fields) => historyPacket(...fields));
 
 const memberEpoch = fc.stringMatching(/^[0-9a-f]{16}$/);
-const memberRecord = fc.record(
-  {
-    name,
-    epoch: memberEpoch,
-    startedAt: fc.maxSafeNat(),
-    sequence: fc.maxSafeNat(),
-    address: name,
-    tags: fc.dictionary(fc.constantFrom('role', 'zone'), name, { noNullPrototype: true }),
-    neighbors: fc.array(memberEpoch, { maxLength: 3 }),
-    choosesNeighbors: fc.boolean(),
-    departure: fc.constantFrom(...DEPARTURES),
-  },
-  { noNullPrototype: true },
-);
+const memberRecord = fc
+  .record(
+    {
+      name,
+      epoch: memberEpoch,
+      startedAt: fc.maxSafeNat(),
+      sequence: fc.maxSafeNat(),
+      address: name,
+      tags: fc.dictionary(fc.constantFrom('role', 'zone'), name, { noNullPrototype: true }),
+      neighbors: fc.array(memberEpoch, { maxLength: 3 }),
+      choosesNeighbors: fc.boolean(),
+      departure: fc.constantFrom(...DEPARTURES),
+    },
+    { noNullPrototype: true },
+  )
+  .chain((record) => fc.constantFrom(record, { ...record, isDraining: true as const }));
 const members: fc.Arbitrary<Packet> = fc.oneof(
   uint32.map(memberAck),
   fc.tuple(uint32, fc.array(memberRecord, { maxLength: 3 }), fc.array(uint32)).map((fields) => memberUpdate(...fields)),

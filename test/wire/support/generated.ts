@@ -133,7 +133,7 @@ function omitDefaults<T extends object>(fields: T): Partial<T> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => Boolean(value))) as Partial<T>;
 }
 
-function memberRecordOf({ choosesNeighbors, departure, ...record }: MemberRecord): GeneratedMemberRecord {
+function memberRecordOf({ choosesNeighbors, isDraining, departure, ...record }: MemberRecord): GeneratedMemberRecord {
   return {
     ...record,
     epoch: hexToBytes(record.epoch),
@@ -142,6 +142,7 @@ function memberRecordOf({ choosesNeighbors, departure, ...record }: MemberRecord
     tags: Object.entries(record.tags).map(([key, value]) => ({ key, value })),
     neighbors: hexToBytes(record.neighbors.join('')),
     ...(choosesNeighbors && { choosesNeighbors }),
+    ...(isDraining && { draining: true }),
     ...(departure !== undefined && { departure: DEPARTURES.indexOf(departure) }),
   };
 }

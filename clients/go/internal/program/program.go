@@ -145,15 +145,16 @@ func (p *Process) Output() string {
 	return strings.Join(p.lines, "\n")
 }
 
-// Stop sends SIGTERM, then SIGKILL after 5 seconds, and waits for the program to exit.
+// Stop closes standard input and sends SIGTERM, so that a node stops without handing over its messages. It sends
+// SIGKILL after 5 seconds, and waits for the program to exit.
 func (p *Process) Stop() {
+	_ = p.stdin.Close()
 	p.signal(syscall.SIGTERM)
 	select {
 	case <-p.exited:
 	case <-time.After(stopTimeout):
 		p.Kill()
 	}
-	_ = p.stdin.Close()
 }
 
 // Kill sends SIGKILL and waits for the program to exit.

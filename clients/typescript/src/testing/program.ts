@@ -94,10 +94,14 @@ export class Program implements AsyncDisposable {
     throw new PeersterError(Status.FAILED_PRECONDITION, 'START_FAILED', message);
   }
 
-  /** Sends SIGTERM, then SIGKILL after 5 seconds. Waits for the process to exit and removes its directory. */
+  /**
+   * Closes standard input and sends SIGTERM, so that a node stops without handing over its messages. Sends SIGKILL after
+   * 5 seconds. Waits for the process to exit and removes its directory.
+   */
   async stop(): Promise<void> {
     this.isStopped = true;
     this.setReferenced(true);
+    this.run.child.stdin?.destroy();
     this.run.child.kill('SIGTERM');
     await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
     await this.kill();

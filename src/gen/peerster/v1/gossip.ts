@@ -196,7 +196,11 @@ export interface MemberRecord {
     | boolean
     | undefined;
   /** 1 if the member has left, and 2 if it has left because another member has its name. Higher values mean 1. */
-  departure?: number | undefined;
+  departure?:
+    | number
+    | undefined;
+  /** Whether the member is handing over its messages before it leaves. */
+  draining?: boolean | undefined;
 }
 
 /** A key-value pair that describes a member. */
@@ -392,6 +396,7 @@ export interface StatusPacket {
    * - 0x10 (query): asks a peer with the routes capability to announce its capabilities immediately.
    * - 0x20 (history): history starts.
    * - 0x40 (fragments): fragments and path probes.
+   * - 0x80 (draining): the sender is about to stop, so other nodes must not rely on it to keep their messages.
    * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    */
   capabilities?:
@@ -1595,6 +1600,7 @@ function createBaseMemberRecord(): MemberRecord {
     neighbors: undefined,
     choosesNeighbors: undefined,
     departure: undefined,
+    draining: undefined,
   };
 }
 
@@ -1632,6 +1638,9 @@ export const MemberRecord: MessageFns<MemberRecord> = {
     }
     if (message.departure !== undefined) {
       writer.uint32(72).uint32(message.departure);
+    }
+    if (message.draining !== undefined) {
+      writer.uint32(80).bool(message.draining);
     }
     return writer;
   },
@@ -1721,6 +1730,14 @@ export const MemberRecord: MessageFns<MemberRecord> = {
             message.departure = reader.uint32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.draining = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1752,6 +1769,7 @@ export const MemberRecord: MessageFns<MemberRecord> = {
         ? globalThis.Boolean(object.chooses_neighbors)
         : undefined,
       departure: isSet(object.departure) ? globalThis.Number(object.departure) : undefined,
+      draining: isSet(object.draining) ? globalThis.Boolean(object.draining) : undefined,
     };
   },
 
@@ -1784,6 +1802,9 @@ export const MemberRecord: MessageFns<MemberRecord> = {
     if (message.departure !== undefined) {
       obj.departure = Math.round(message.departure);
     }
+    if (message.draining !== undefined) {
+      obj.draining = message.draining;
+    }
     return obj;
   },
 
@@ -1805,6 +1826,7 @@ export const MemberRecord: MessageFns<MemberRecord> = {
     message.neighbors = object.neighbors ?? undefined;
     message.choosesNeighbors = object.choosesNeighbors ?? undefined;
     message.departure = object.departure ?? undefined;
+    message.draining = object.draining ?? undefined;
     return message;
   },
 };

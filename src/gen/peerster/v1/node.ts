@@ -12068,8 +12068,14 @@ export const NodeServiceDefinition = {
     /**
      * Shuts down the node gracefully, as if it had received SIGTERM.
      *
-     * The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
-     * `admin` scope.
+     * The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
+     * the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
+     * failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+     *
+     * Errors:
+     *
+     * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
+     *   or was never reached. Metadata: `remainingMessages`.
      */
     shutdown: {
       name: "Shutdown",
@@ -12475,8 +12481,14 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /**
    * Shuts down the node gracefully, as if it had received SIGTERM.
    *
-   * The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
-   * `admin` scope.
+   * The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
+   * the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
+   * failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+   *
+   * Errors:
+   *
+   * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
+   *   or was never reached. Metadata: `remainingMessages`.
    */
   shutdown(request: ShutdownRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ShutdownResponse>>;
 }
@@ -12874,8 +12886,14 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /**
    * Shuts down the node gracefully, as if it had received SIGTERM.
    *
-   * The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
-   * `admin` scope.
+   * The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
+   * the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
+   * failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+   *
+   * Errors:
+   *
+   * - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
+   *   or was never reached. Metadata: `remainingMessages`.
    */
   shutdown(request: DeepPartial<ShutdownRequest>, options?: CallOptions & CallOptionsExt): Promise<ShutdownResponse>;
 }

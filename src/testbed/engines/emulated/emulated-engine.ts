@@ -132,7 +132,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.reportChange(index, 'removed');
     if (!isGraceful) return;
     this.leaving.add(index);
-    this.runStep(index, () => core.membership?.leave());
+    this.runStep(index, () => core.drain());
   }
 
   private disconnectAll(index: number): void {
@@ -169,8 +169,10 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (memory === 'kept') this.checkCanKeepState(index);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
-    if (memory === 'kept') this.resumeWithMemory(index, 'restarted');
-    else {
+    if (memory === 'kept') {
+      node.core.cancelDrain();
+      this.resumeWithMemory(index, 'restarted');
+    } else {
       node.reset(this.now);
       this.note(`up ${index} lost`);
       runToCompletion(this.create(index));

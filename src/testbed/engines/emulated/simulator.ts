@@ -101,7 +101,7 @@ export abstract class Simulator implements Outbox {
   protected readonly nodes: EmulatedNodeTable;
   protected readonly links: LinkTable;
   protected readonly invariants: InvariantChecker | undefined;
-  /** Removed nodes that keep running until their neighbors have acknowledged their departure. */
+  /** Removed nodes that keep running until they have handed over their messages and left. */
   protected readonly leaving = new Set<number>();
   private readonly queue = new TimeQueue<SimulatedEvent>();
   /** Index of the node that is executing the current step. */

@@ -183,8 +183,8 @@ class LocalInstance implements NodeInstance {
     await this.server?.close();
   }
 
-  leave(): Promise<void> {
-    return this.control.leave();
+  async leave(): Promise<void> {
+    await this.control.leave();
   }
 
   async recover(): Promise<void> {

@@ -141,7 +141,7 @@ function buildMembershipFlags({ name, membership, addressOf }: NodeInit): readon
   return [`-join=${seeds.map((seed) => addressOf(seed)).join(',')}`, `-advertise=${addressOf(name)}`, ...tags];
 }
 
-/** Maximum time for a node to leave its cluster and exit, in milliseconds. */
+/** Maximum time for a node to leave its cluster and exit after its drain, in milliseconds. */
 const LEAVE_TIMEOUT_MS = 3_000;
 
 /** The JSON object that `peerster node -ready` prints when it has started. */
@@ -187,7 +187,7 @@ class ProcessInstance extends RemoteInstance {
 
   async leave(): Promise<void> {
     await this.process.signal('SIGTERM');
-    await this.process.exitWithin(LEAVE_TIMEOUT_MS);
+    await this.process.exitWithin(this.init.settings.drainTimeout + LEAVE_TIMEOUT_MS);
   }
 
   end(): Promise<void> {

@@ -88,7 +88,7 @@ export interface NodeInstance {
   resume(): Promise<void>;
   /** Crashes the node, closing its socket immediately. */
   crash(): Promise<void>;
-  /** Leaves the cluster gracefully, before `end`. Omitted if the node cannot leave. */
+  /** Hands over the node's messages and leaves the cluster, before `end`. Omitted if the node cannot leave. */
   leave?(): Promise<void>;
   /** Restarts the node after a crash with its in-memory state intact. Omitted if a crash always loses that state. */
   readonly recover?: () => Promise<void>;

@@ -78,7 +78,7 @@ export const ACTION_KINDS = {
     describe: ({ name }) => `${name} joined`,
   }),
   remove: defineNodeAction(
-    'Removes the given nodes permanently. With membership, a running node leaves gracefully.',
+    'Removes the given nodes permanently. With membership, a running node hands over its messages and leaves gracefully.',
     'left',
   ),
   link: defineLinkAction('Adds a link between two nodes.', 'became neighbors'),

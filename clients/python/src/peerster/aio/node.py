@@ -717,7 +717,13 @@ class Node:
         await self._call(network_stub(self._channel).ResumeNodes, request)
 
     async def shutdown(self) -> None:
-        """Asks the node to shut down gracefully, as SIGTERM does."""
+        """Stops the node gracefully, as SIGTERM does, and waits until it has handed over its messages.
+
+        ``close`` does not wait for a handover.
+
+        Raises:
+            PeersterError: With reason HANDOVER_FAILED if messages may be lost.
+        """
         await self._call(self._rpc.Shutdown, pb.ShutdownRequest())
 
     async def _wait_until_connected(self) -> None:

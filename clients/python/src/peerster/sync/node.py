@@ -718,7 +718,13 @@ class Node:
         self._call(network_stub(self._channel).ResumeNodes, request)
 
     def shutdown(self) -> None:
-        """Asks the node to shut down gracefully, as SIGTERM does."""
+        """Stops the node gracefully, as SIGTERM does, and waits until it has handed over its messages.
+
+        ``close`` does not wait for a handover.
+
+        Raises:
+            PeersterError: With reason HANDOVER_FAILED if messages may be lost.
+        """
         self._call(self._rpc.Shutdown, pb.ShutdownRequest())
 
     def _wait_until_connected(self) -> None:

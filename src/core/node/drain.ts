@@ -1,0 +1,190 @@
+// The first phase of a graceful stop: the node hands over the messages that no remaining neighbor has. See X29 and X30
+// in docs/reference/protocol.md, and "Stop or replace a node" in docs/guides/run-a-cluster.md.
+//
+// A drain covers the messages of every origin that the node has when the drain starts, the messages that other draining
+// nodes send later, and the private messages that await an acknowledgment. It ends when none of them remains, when no
+// node is left that could take them, when the handover stalls, or after `drainTimeout`.
+//
+// Invariants:
+// 1. Two nodes never rely on each other. A Peerster neighbor counts as remaining only after it has echoed this drain's
+//    challenge without the `draining` bit. If that neighbor drains too, it has therefore started later.
+// 2. A node whose drain has ended accepts no more messages, so that no other node relies on it.
+
+import type { NodeComponents } from '../delivery/components.js';
+import { POLL_INTERVAL_MS, type ProgressTracker, type ProgressWatch } from '../delivery/progress-tracker.js';
+import type { Membership } from '../membership/membership.js';
+import { Capability, MIN_CHALLENGE, type Rumor, type StatusPacket, withoutIntroduction } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { Timer } from '../protocol/timers.js';
+import type { Origin } from '../rumors/origin.js';
+import type { RouteRepair } from '../unicast/route-repair.js';
+
+/** The outcome of a graceful stop. */
+export interface DrainReport {
+  /** Number of messages that no remaining neighbor has confirmed, including private messages. */
+  readonly remainingMessages: number;
+  /**
+   * Whether the stop has failed. That is the case if some of the remaining messages are not on disk, and the node's
+   * cluster has other live members or was never reached.
+   */
+  readonly isFailure: boolean;
+}
+
+/** The parts of the node that a drain uses. */
+export interface DrainHost {
+  readonly progress: ProgressTracker;
+  readonly membership: Membership | undefined;
+  /** The node's router, or undefined if the node has never handled a unicast packet. */
+  router(): RouteRepair | undefined;
+}
+
+/** One node's handover of its messages. Creating the object starts the drain. */
+export class Drain implements Timer {
+  /** The outcome, or undefined while the drain is in progress. */
+  report: DrainReport | undefined;
+  /** For each origin, the ID after the last rumor to hand over. */
+  private readonly endIds: Map<Origin, number>;
+  /** The neighbors that have echoed `challenge` while they were not draining. */
+  private readonly confirmed = new Set<Peer>();
+  private readonly challenge: number;
+  private readonly watch: ProgressWatch;
+  private readonly startedAt: number;
+  private readonly undeliveredAtStart: number;
+  /** The smallest number of remaining messages so far, plus the messages that have been added since. */
+  private fewestRemaining = Number.POSITIVE_INFINITY;
+  private progressAt: number;
+
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly host: DrainHost,
+  ) {
+    const { context, rumors, vector } = parts;
+    this.startedAt = this.progressAt = context.now;
+    this.endIds = new Map(rumors.origins.map((origin) => [origin, origin.nextId]));
+    this.challenge = MIN_CHALLENGE + context.secureRandom('drain').below(2 ** 31);
+    this.undeliveredAtStart = host.router()?.undeliveredCount ?? 0;
+    this.watch = host.progress.watch('all', (peer) => this.isRemaining(peer));
+    vector.setDraining(true);
+    host.membership?.announceDrain();
+    this.fire(context.now);
+  }
+
+  /** Returns the number of messages that have yet to be handed over. */
+  countRemaining(): number {
+    return this.countRumors() + (this.host.router()?.heldMessageCount ?? 0);
+  }
+
+  /** Adds a rumor to the handover if its sender is draining, because the sender may be relying on this node. */
+  onRumor(rumor: Rumor, from: Peer): void {
+    const origin = this.parts.rumors.find(rumor.origin);
+    if (origin === undefined || !this.isDraining(from)) return;
+    const added = rumor.id + 1 - (this.endIds.get(origin) ?? 1);
+    if (added <= 0) return;
+    this.endIds.set(origin, rumor.id + 1);
+    this.fewestRemaining += added;
+  }
+
+  /** Processes a Status after the peer's capabilities have been updated from it. */
+  onStatus(received: StatusPacket, from: Peer): void {
+    const packet = withoutIntroduction(received);
+    if (this.isDraining(from)) this.confirmed.delete(from);
+    else if (packet.kind === 'challengeResponse' && packet.response === this.challenge && this.parts.peers.has(from))
+      this.confirmed.add(from);
+  }
+
+  fire(now: number): void {
+    const { context, peers, settings, vector } = this.parts;
+    context.timers.arm(this, Math.min(now + POLL_INTERVAL_MS, this.startedAt + settings.drainTimeout));
+    // The challenge also announces the drain, so it is sent even if there is nothing to hand over.
+    for (const peer of Array.from(peers.validated))
+      if (peers.hasCapability(peer, Capability.bundles) && !this.confirmed.has(peer))
+        context.outbox.send({ kind: 'challenge', challenge: this.challenge, status: vector.withEntries([]) }, peer);
+    this.check();
+  }
+
+  /** Ends the drain if there is no reason to wait any longer. */
+  check(): void {
+    if (this.report !== undefined) return;
+    const { context, settings } = this.parts;
+    const { now } = context;
+    const remaining = this.countRemaining();
+    if (remaining < this.fewestRemaining) [this.fewestRemaining, this.progressAt] = [remaining, now];
+    // The limit outlasts the suspension of an origin (L9), and the time to replace neighbors that have crashed.
+    const stallTimeout = Math.max(5 * settings.ackTimeout, 1.25 * (settings.linkTimeout + settings.failureDelay));
+    const isLate = now >= Math.min(this.startedAt + settings.drainTimeout, this.progressAt + stallTimeout);
+    if (remaining === 0 || isLate || !this.mayFindRecipient()) this.end();
+  }
+
+  /** Ends the drain now, and starts to leave the cluster. Does nothing if the drain has already ended. */
+  end(): void {
+    if (this.report !== undefined) return;
+    const { durable, next } = this.parts.rumors.log;
+    const router = this.host.router();
+    const rumors = this.countRumors();
+    // A restarted node sends the rumors on its disk again, but not its private messages.
+    const privateMessages = router ? router.heldMessageCount + router.undeliveredCount - this.undeliveredAtStart : 0;
+    const isOnDisk = durable !== undefined && (durable.full === undefined || durable.persistedEnd >= next);
+    const isLost = privateMessages > 0 || (rumors > 0 && !isOnDisk);
+    this.report = { remainingMessages: rumors + privateMessages, isFailure: isLost && this.doesClusterContinue() };
+    this.watch.cancel();
+    this.parts.context.timers.disarm(this);
+    this.host.membership?.leave();
+  }
+
+  private countRumors(): number {
+    let count = 0;
+    for (const [origin, endId] of this.endIds) {
+      if (this.parts.rumors.find(origin.name) !== origin) continue; // The origin has been removed.
+      const firstId = Math.min(endId, this.host.progress.replicatedEnd(origin));
+      count += origin.countMessagesFrom(firstId) - origin.countMessagesFrom(endId);
+    }
+    return count;
+  }
+
+  /** Returns whether some node may still take the remaining messages. */
+  private mayFindRecipient(): boolean {
+    const { context, peers } = this.parts;
+    const { membership } = this.host;
+    if (membership?.isLeaving === true) return false;
+    if (membership?.hasRemainingMembers === true) return true;
+    if (membership?.isJoining === true && context.now < this.startedAt + JOIN_TIMEOUT_MS) return true;
+    // A draining neighbor still accepts and forwards private messages.
+    const hasPrivateMessages = (this.host.router()?.heldMessageCount ?? 0) > 0;
+    return Array.from(peers.all).some((peer) => this.isAwaited(peer) && (hasPrivateMessages || !this.isDraining(peer)));
+  }
+
+  /** Returns whether a peer has responded recently or has not had enough time to respond. */
+  private isAwaited(peer: Peer): boolean {
+    const { context, peers, settings } = this.parts;
+    const neighbor = peers.find(peer);
+    const isResponsive = peers.reachability(neighbor, context.now) === 'reachable';
+    const timeout = isResponsive ? settings.ackTimeout : SILENT_PEER_TIMEOUT_MS;
+    return context.now < Math.max(this.startedAt, neighbor?.heardAt ?? 0) + timeout;
+  }
+
+  /** Returns whether the node's cluster has other live members that are not draining, or was never reached. */
+  private doesClusterContinue(): boolean {
+    const { mode, peers } = this.parts;
+    const { membership } = this.host;
+    if (membership !== undefined) return !membership.hasJoined || membership.hasRemainingMembers;
+    if (mode.cluster === undefined) return false;
+    const all = Array.from(peers.all);
+    const reached = all.filter((peer) => peers.lastHeard(peer) !== undefined);
+    if (reached.length === 0) return all.length > 0;
+    return reached.some((peer) => this.isAwaited(peer) && !this.isDraining(peer));
+  }
+
+  private isRemaining(peer: Peer): boolean {
+    return this.confirmed.has(peer) || !this.parts.peers.hasCapability(peer, Capability.bundles);
+  }
+
+  private isDraining(peer: Peer): boolean {
+    return this.parts.peers.hasCapability(peer, Capability.draining);
+  }
+}
+
+/** Time that a node that is still joining its cluster gets to finish, in milliseconds. It covers a second attempt. */
+const JOIN_TIMEOUT_MS = 2_000;
+
+/** Time that a peer gets to respond if it was already silent before the drain, in milliseconds. */
+const SILENT_PEER_TIMEOUT_MS = 200;

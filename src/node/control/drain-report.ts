@@ -1,0 +1,19 @@
+// The wording of the outcome of a graceful stop, which the log, the API and the library share.
+
+import type { DrainReport } from '../../core/node/drain.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+
+/** Describes the messages that a graceful stop has not handed over. */
+export function describeRemainingMessages({ remainingMessages: count }: DrainReport): string {
+  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed`;
+}
+
+/** Throws HANDOVER_FAILED if a graceful stop has failed. */
+export function checkDrainReport(report: DrainReport | undefined): void {
+  if (report?.isFailure !== true) return;
+  throw new PeersterError(
+    'HANDOVER_FAILED',
+    `${describeRemainingMessages(report)}; unconfirmed messages may be lost, so publish them again on another node; check that this node could reach its cluster, and consider -data or a higher drainTimeout`,
+    { remainingMessages: String(report.remainingMessages) },
+  );
+}

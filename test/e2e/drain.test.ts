@@ -1,0 +1,93 @@
+// Tests the graceful stop on real sockets. test/simulation/drain.test.ts covers the protocol.
+
+import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { connect } from '../../clients/typescript/src/connect.js';
+import { startNode } from '../../clients/typescript/src/testing/index.js';
+import { EmbeddedNode } from '../../src/api/embedded-node.js';
+import { newDirectory } from '../support/test-directory.js';
+import { TestProcesses } from './test-processes.js';
+
+const programs = new TestProcesses();
+afterEach(() => programs.killAll());
+
+/** An address at which no node responds. */
+const SILENT_SEED = '127.0.0.1:9';
+
+function clientOf({ info }: { info: { uiAddress: string } }) {
+  const connection = connect(info.uiAddress);
+  onTestFinished(() => connection.close());
+  return connection.node;
+}
+
+/** Starts a member with one message, which the member's suspended seed cannot acknowledge. */
+async function startBlockedMember() {
+  const flags = ['-cluster=test', '-set=linkTimeout=60000'];
+  const seed = await programs.node(...flags, '-name=seed', '-membership');
+  const member = await programs.node(...flags, '-name=member', `-join=${seed.info.gossipAddress}`);
+  const client = clientOf(member);
+  await expect.poll(async () => (await client.listMembers({})).members.length, { timeout: 10_000 }).toBe(2);
+  seed.child.kill('SIGSTOP');
+  await client.sendMessage({ text: 'blocked' });
+  return { seed, member, client };
+}
+
+test('on SIGTERM, a node refuses messages, logs its progress and exits once a neighbor has its messages', async () => {
+  const { seed, member, client } = await startBlockedMember();
+  member.child.kill('SIGTERM');
+  await member.until(({ stderr }) => /handing over messages.*remaining=1/.test(stderr));
+  await expect(client.sendMessage({ text: 'late' })).rejects.toThrow('UNAVAILABLE: the node is stopping');
+  seed.child.kill('SIGCONT');
+  expect(await member.exited).toBe(0);
+  expect(member.stderr).not.toContain('stopped with');
+  expect((await clientOf(seed).listMessages({})).messages).toMatchObject([{ text: 'blocked' }]);
+});
+
+test('a second signal ends the handover, and the node reports the lost message with status 1', async () => {
+  const { member } = await startBlockedMember();
+  member.child.kill('SIGTERM');
+  await member.until(({ stderr }) => stderr.includes('handing over messages'));
+  expect(await member.stop('SIGINT')).toBe(1);
+  expect(member.stderr).toContain('stopped with 1 message that no remaining neighbor has confirmed');
+  expect(member.stderr.match(/handing over/g)?.length).toBeLessThan(5);
+});
+
+test('Shutdown fails with DATA_LOSS if the node never reached its cluster', async () => {
+  const node = await programs.localNode('-cluster=test', `-join=${SILENT_SEED}`, '-set=drainTimeout=100');
+  const client = clientOf(node);
+  await client.sendMessage({ text: 'hello' });
+  await expect(client.shutdown({})).rejects.toThrow('DATA_LOSS: stopped with 1 message');
+  expect(await node.exited).toBe(1);
+});
+
+test('close fails for remaining messages in memory, and only warns about remaining messages on disk', async () => {
+  const warnings: string[] = [];
+  const open = async (directories = {}): Promise<EmbeddedNode> => {
+    const node = await EmbeddedNode.open({
+      name: 'alice',
+      cluster: 'test',
+      join: [SILENT_SEED],
+      settings: { drainTimeout: 100 },
+      directories,
+      onDiagnostic: (_, message) => void (message.startsWith('stopped') && warnings.push(message)),
+    });
+    await node.send('hello');
+    return node;
+  };
+  await expect((await open()).close()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
+  await (await open({ data: newDirectory() })).close();
+  expect(warnings).toEqual(['stopped with 1 message that no remaining neighbor has confirmed']);
+});
+
+test('a node in simple mode stops without a handover', async () => {
+  const node = await programs.localNode('-simple', `-peers=${SILENT_SEED}`);
+  await clientOf(node).sendMessage({ text: 'hello' });
+  expect(await node.stop()).toBe(0);
+  expect(node.stderr).not.toMatch(/handing over|stopped with/);
+});
+
+test('closing a fixture does not drain', async () => {
+  const node = await startNode({ cluster: 'test', join: [SILENT_SEED] });
+  await node.send('hello');
+  await node.close();
+  expect(node.program.output.join('\n')).not.toMatch(/handing over|stopped with/);
+});

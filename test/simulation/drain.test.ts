@@ -1,0 +1,197 @@
+// Tests the handover of messages before a graceful stop, in virtual time.
+
+import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import type { DrainReport } from '../../src/core/node/drain.js';
+import type { Settings } from '../../src/core/protocol/settings.js';
+import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
+import { replayHint, seeds } from '../support/seeds.js';
+import { EmulatedCluster } from './membership/emulated-cluster.js';
+
+const COMPLETE: DrainReport = { remainingMessages: 0, isFailure: false };
+const BURST = 1_000;
+
+type Setup = 'course' | 'cluster' | 'membership';
+
+interface Options {
+  readonly seed?: number;
+  readonly loss?: number;
+  readonly settings?: Partial<Settings>;
+}
+
+/** Starts nodes whose datagrams take 20 to 30 ms. Without membership, all nodes are peers of each other. */
+function start(setup: Setup, count: number, { seed = 1, loss = 0, settings = {} }: Options = {}) {
+  const conditions = { loss, duplication: 0, delay: { min: 20, max: 30 } };
+  const network = new MemoryNetwork(seed, conditions, setup === 'course' ? undefined : 'test');
+  const indexes = Array.from({ length: count }, (_, index) => index);
+  const spawn = (index: number): MemoryNode =>
+    network.spawn({
+      name: `n${index}`,
+      index,
+      settings,
+      strategy: BUILT_IN_STRATEGIES[setup === 'course' ? 'mongering' : 'tree'],
+      ...(setup === 'membership'
+        ? { membership: { seeds: index === 0 ? [] : ['0'], tags: {}, isSeed: index === 0 } }
+        : { peers: indexes.filter((other) => other !== index) }),
+    });
+  const nodes = indexes.map(spawn) as [MemoryNode, MemoryNode, MemoryNode, ...MemoryNode[]];
+  network.run(10_000);
+  return { network, nodes, spawn };
+}
+
+function publish(node: MemoryNode, count: number): void {
+  for (let id = 1; id <= count; id++) node.publish(`${node.node.name} ${id}`);
+}
+
+/** Stops nodes gracefully at the same time, as their hosts would. Returns the reports and the total duration. */
+function stop(network: MemoryNetwork, ...nodes: MemoryNode[]) {
+  const startedAt = network.now;
+  const running = new Set(nodes);
+  for (const each of nodes) each.command((node) => node.drain());
+  network.runUntil(() => {
+    for (const each of running)
+      if (each.node.drainReport !== undefined && each.node.membership?.hasLeft !== false && running.delete(each))
+        network.queue.put(network.now + 1, () => each.stop());
+    return running.size === 0;
+  }, 60_000);
+  const duration = network.now - startedAt;
+  network.run(10_000);
+  return { reports: nodes.map(({ node }) => node.drainReport), duration };
+}
+
+describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s)', (setup) => {
+  test('hands over a burst despite packet loss', () => {
+    for (const seed of seeds(2)) {
+      const { network, nodes } = start(setup, 3, { seed, loss: 0.02 });
+      publish(nodes[2], BURST);
+      expect(stop(network, nodes[2]).reports, replayHint(seed)).toEqual([COMPLETE]);
+      expect([nodes[0].texts().length, nodes[1].texts().length], replayHint(seed)).toEqual([BURST, BURST]);
+    }
+  });
+
+  test('does not rely on a neighbor that stops at the same time', () => {
+    const { network, nodes, spawn } = start(setup, 3);
+    publish(nodes[1], BURST);
+    network.run(10_000);
+    nodes[0].stop();
+    network.run(setup === 'membership' ? 0 : 100);
+    // The restarted node is empty, so only the two stopping nodes have the messages, one of them as a relay.
+    const restarted = spawn(0);
+    if (setup === 'membership') network.runUntil(() => restarted.node.neighbors.length > 0, 10_000);
+    expect(restarted.texts().length).toBeLessThan(BURST);
+    expect(stop(network, nodes[1], nodes[2]).reports).toEqual([COMPLETE, COMPLETE]);
+    expect(restarted.texts()).toHaveLength(BURST);
+  });
+
+  test('takes about one round trip if the neighbors are up to date', () => {
+    const { network, nodes } = start(setup, 3);
+    publish(nodes[0], 10);
+    network.run(5_000);
+    const { reports, duration } = stop(network, nodes[2]);
+    expect(reports).toEqual([COMPLETE]);
+    expect(duration).toBeLessThan(300);
+  });
+
+  test('ends promptly and without a failure if all nodes stop at once', () => {
+    for (const seed of seeds(2)) {
+      const { network, nodes } = start(setup, setup === 'membership' ? 20 : 4, { seed });
+      for (const node of nodes) publish(node, 10);
+      const { reports, duration } = stop(network, ...nodes);
+      for (const report of reports) {
+        expect(report?.isFailure, replayHint(seed)).toBe(false);
+        expect(report?.remainingMessages, replayHint(seed)).toBeGreaterThanOrEqual(10);
+      }
+      expect(duration, replayHint(seed)).toBeLessThan(2_500);
+    }
+  });
+
+  test('counts the remaining messages without a failure if all peers have crashed', () => {
+    const { network, nodes } = start(setup, 2);
+    nodes[0].stop();
+    publish(nodes[1], 7);
+    const { reports, duration } = stop(network, nodes[1]);
+    expect(reports).toEqual([{ remainingMessages: 7, isFailure: false }]);
+    expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 1_100);
+  });
+
+  test('does not wait on a lone node', () => {
+    const { network, nodes } = start(setup, 1);
+    publish(nodes[0], 3);
+    expect(stop(network, nodes[0])).toEqual({ reports: [{ remainingMessages: 3, isFailure: false }], duration: 0 });
+  });
+
+  test('gives up after drainTimeout, which is a failure only in a cluster', () => {
+    const { network, nodes } = start(setup, 2, { settings: { drainTimeout: 100 } });
+    publish(nodes[1], 5 * BURST);
+    const { reports, duration } = stop(network, nodes[1]);
+    expect(reports[0]?.isFailure).toBe(setup !== 'course');
+    expect(reports[0]?.remainingMessages).toBeGreaterThanOrEqual(5 * BURST - nodes[0].texts().length);
+    expect(nodes[0].texts().length).toBeLessThan(5 * BURST);
+    expect(duration).toBeLessThan(700);
+  });
+
+  test('retransmits a private message whose first copy was lost', () => {
+    const { network, nodes } = start(setup, 2);
+    publish(nodes[0], 1);
+    network.run(1_000);
+    const send = network.send.bind(network);
+    network.send = () => {};
+    nodes[1].command(({ services }) => services.sendPrivate('secret', 'n0'));
+    network.run(1);
+    network.send = send;
+    expect(stop(network, nodes[1]).reports).toEqual([COMPLETE]);
+    expect(nodes[0].texts()).toContain('secret');
+  });
+
+  test('refuses new messages', () => {
+    const { nodes } = start(setup, 2);
+    nodes[0].command((node) => node.drain());
+    expect(() => nodes[0].publish('late')).toThrow('the node is stopping');
+    expect(() => nodes[0].command(({ services }) => services.sendPrivate('late', 'n1'))).toThrow(
+      'the node is stopping',
+    );
+  });
+});
+
+describe('a member that is still joining', () => {
+  test('finishes joining and hands over its messages', () => {
+    const { network, nodes, spawn } = start('membership', 1);
+    const joiner = spawn(1);
+    publish(joiner, 5);
+    expect(stop(network, joiner).reports).toEqual([COMPLETE]);
+    expect(nodes[0].texts()).toHaveLength(5);
+  });
+
+  test('fails after a short time if it never reaches a seed', () => {
+    const { network, spawn } = start('membership', 0);
+    const joiner = spawn(1);
+    publish(joiner, 5);
+    expect(stop(network, joiner)).toEqual({ reports: [{ remainingMessages: 5, isFailure: true }], duration: 2_000 });
+  });
+});
+
+test('a graceful stop ends before drainTimeout if a responsive neighbor takes no messages', () => {
+  const { network, nodes } = start('membership', 2);
+  const send = network.send.bind(network);
+  network.send = (bytes, from, to) => void (bytes.length < 500 && send(bytes, from, to));
+  nodes[1].publish('x'.repeat(900));
+  const { reports, duration } = stop(network, nodes[1]);
+  expect(reports).toEqual([{ remainingMessages: 1, isFailure: true }]);
+  expect(duration).toBeGreaterThanOrEqual(5_000);
+  expect(duration).toBeLessThan(6_000);
+});
+
+test('removing most members of an emulated cluster at once loses none of their messages', async () => {
+  for (const seed of seeds(2)) {
+    const { network } = new EmulatedCluster({ seed, nodes: 20 });
+    network.runUntil(() => false, 10_000);
+    const removed = Array.from({ length: 17 }, (_, at) => at + 3);
+    for (const index of removed) for (let id = 1; id <= 10; id++) network.act(index, (node) => node.publish(`${id}`));
+    for (const index of removed) await network.remove(index);
+    network.runUntil(() => false, 10_000);
+    for (const index of removed) {
+      const { drainReport, origin } = network.node(index);
+      expect([drainReport, network.node(0).nextId(origin)], replayHint(seed)).toEqual([COMPLETE, 11]);
+    }
+  }
+});
