@@ -54,7 +54,7 @@ export class LogDisks {
   private readonly starts = new Map<number, number>();
 
   constructor(
-    private readonly behavior: DiskBehavior,
+    private readonly behaviorOf: (index: number) => DiskBehavior,
     private readonly seed: number,
     private readonly host: LogDiskHost,
   ) {}
@@ -82,7 +82,7 @@ export class LogDisks {
       defaultName: name,
       directory: formatAddress(this.host.peer(index)),
       sync: 'always',
-      retention: { bytes: this.behavior.retentionSize },
+      retention: { bytes: this.behaviorOf(index).retentionSize },
       messages: memoryLimits(undefined, settings).logEntries,
       clock: this.clockOf(index),
       random: () => random.next(),
@@ -117,14 +117,9 @@ export class LogDisks {
     this.open.get(index)?.storage.flush();
   }
 
-  /** Copies the files on a node's disk. The node may be running. */
-  backUp(index: number): DiskBackup {
-    return this.disks.get(index)?.backUp() ?? new Map();
-  }
-
-  /** Replaces the contents of a crashed node's disk with a backup, or erases the disk if no backup is given. */
-  replace(index: number, backup: DiskBackup = new Map()): void {
-    this.disks.get(index)?.replace(backup);
+  /** Returns a node's disk, or undefined if the node has never opened a log. */
+  diskOf(index: number): VirtualLogDisk | undefined {
+    return this.disks.get(index);
   }
 
   private recoverDisk(index: number, name: string): VirtualLogDisk {
@@ -132,7 +127,7 @@ export class LogDisks {
     known?.recover();
     if (known !== undefined) return known;
     const random = new Random(this.seed).fork(`disk of ${name}`);
-    const disk = new VirtualLogDisk(this.behavior, random, (ms, act) => void this.after(index, ms, act));
+    const disk = new VirtualLogDisk(this.behaviorOf(index), random, (ms, act) => void this.after(index, ms, act));
     this.disks.set(index, disk);
     return disk;
   }
@@ -271,6 +266,7 @@ export class VirtualLogDisk implements LogDisk {
     if (behavior.powerLoss > 0 && random.chance(behavior.powerLoss)) this.losePower();
   }
 
+  /** Copies the files on the disk. The node may be running. */
   backUp(): DiskBackup {
     return new Map(
       this.list().map((name) => {

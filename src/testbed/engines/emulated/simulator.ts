@@ -38,6 +38,7 @@ import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counte
 import { PathLayer } from '../../../wire/path-layer.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
+import type { DiskBehavior } from '../../scenario/disk-behavior.js';
 import { DROP, type LinkBehavior, roundToMicroseconds } from '../../scenario/links/link-rule.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
@@ -73,7 +74,12 @@ const MAX_BUFFERED_DATAGRAMS = 256;
 const COSTS = { sentDatagram: 1 / 16, deliveredByte: 1 / 1_024, peer: 1 / 256 };
 
 /** Options for the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
-export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport> {}
+export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport> {
+  /** Returns the behavior of one node's disk, which overrides `storage`. The disk reads it for every operation. */
+  readonly diskBehaviorOf?: (node: number) => DiskBehavior;
+  /** Returns the time by which a node's wall clock is ahead when the node starts, in milliseconds. */
+  readonly clockOffsetOf?: (node: number) => number;
+}
 
 /**
  * Fires a stdio node's timers when the node wakes up. Built-in nodes do not need this, because they fire their due
@@ -127,7 +133,7 @@ export abstract class Simulator implements Outbox {
     this.hasPrograms = options.createStdioNodes !== undefined;
     this.nodes = new EmulatedNodeTable(settings);
     this.links = new LinkTable(links);
-    this.logDisks = storage && new LogDisks(storage, seed, this);
+    this.logDisks = storage && new LogDisks(options.diskBehaviorOf ?? (() => storage), seed, this);
     this.digest = audit?.digest;
     this.invariants = audit?.invariants === true ? new InvariantChecker() : undefined;
     this.format = courseOfNetwork(programs).datagrams;

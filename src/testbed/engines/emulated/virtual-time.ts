@@ -104,6 +104,11 @@ export class VirtualTime implements Time {
     return VIRTUAL_EPOCH_MS + at;
   }
 
+  /** Returns a variant of `toWall` for a clock that is ahead by `offsetMs`. */
+  offsetWallClock(offsetMs: number): (at: number) => number {
+    return (at) => this.toWall(at) + offsetMs;
+  }
+
   get speed(): number {
     return this.pace?.speed ?? 0;
   }
