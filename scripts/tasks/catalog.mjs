@@ -27,7 +27,7 @@ const CHECKS = {
   simulation: {
     summary: 'Runs the randomized network simulations with 1,000 seeds each, or replays one seed.',
     duration: 'minutes',
-    usage: '[--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|cluster-faults]',
+    usage: '[--seeds=1000 | --seed=N] [--only=storms|disks|unicast|faulty-downloads|swarm]',
     script: 'scripts/verify/simulation.mjs',
   },
   membership: {

@@ -10,7 +10,7 @@ import { runVitest } from '../lib/run-step.mjs';
 
 const DIR = 'test/simulation';
 /** Tests that generate a whole network from each seed. */
-const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads', 'cluster-faults'];
+const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads', 'swarm'];
 
 const { values } = parseArgs({
   options: {

@@ -1,0 +1,143 @@
+// The configuration of one run of the swarm simulation: a random subset of all features, and their parameters.
+//
+// Omitting features matters as much as combining them, because one fault can hide another. For example, a failure report
+// that load has caused can be recognized only in a run without crashes (Groce et al., "Swarm Testing", ISSTA 2012).
+
+import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import type { Random } from '../../../src/core/protocol/random.js';
+import { type Settings, settings } from '../../../src/core/protocol/settings.js';
+import { type DiskBehavior, RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
+import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
+import type { NamedStrategy, ScenarioNode } from '../../../src/testbed/scenario/scenario-node.js';
+
+/** The probability of each feature, and the feature that it requires. A requirement precedes its dependents. */
+const FEATURES = {
+  membership: [0.7],
+  'self-organization': [0.7, 'membership'],
+  'sparse overlay': [0.3, 'self-organization'],
+  encryption: [0.25],
+  mongering: [0.35],
+  'route rumors': [0.15],
+  'origin expiry': [0.15],
+  'unequal retention': [0.6],
+  'declined history': [0.2],
+  'bandwidth limit': [0.5],
+  'small queues': [0.4, 'bandwidth limit'],
+  'small MTU': [0.5],
+  'packet loss': [0.35],
+  duplication: [0.15],
+  reordering: [0.4],
+  'large messages': [0.4],
+  bursts: [0.5],
+  disks: [0.6],
+  'slow disks': [0.4, 'disks'],
+  joins: [0.5],
+  'graceful stops': [0.4],
+  crashes: [0.45],
+  'lost disks': [0.5, 'crashes'],
+  backups: [0.5, 'disks'],
+  partitions: [0.35],
+  pauses: [0.15],
+  'clock offsets': [0.3],
+} as const;
+
+export type Feature = keyof typeof FEATURES;
+export const FEATURE_NAMES = Object.keys(FEATURES) as readonly Feature[];
+
+/** The `originExpiry` setting of the runs in which origins expire. */
+const SHORT_EXPIRY_MS = 30_000;
+/** Maximum clock offset if origins expire. Expiry requires offsets that are much smaller than `originExpiry`. */
+export const MAX_OFFSET_WITH_EXPIRY_MS = 2_000;
+const MAX_OFFSET_MS = 3_600_000;
+/** Maximum duration of a sync on a stalled disk. */
+export const MAX_STALL_MS = 8_000;
+
+/** The configuration of one node and its machine. */
+export interface Machine {
+  readonly node: ScenarioNode;
+  /** The simulation changes the sync latency to stall the disk. */
+  readonly disk: { -readonly [Field in keyof DiskBehavior]: DiskBehavior[Field] };
+  readonly clockOffsetMs: number;
+}
+
+/** The features that a seed has drawn, and the source of the parameters that depend on them. */
+export class Features {
+  readonly drawn = new Set<Feature>();
+  readonly settings: Settings;
+  readonly strategy: NamedStrategy;
+  /** The faults that apply to all links for the whole run. */
+  readonly linkFaults: readonly Fault[];
+
+  constructor(private readonly random: Random) {
+    for (const name of FEATURE_NAMES) {
+      const [probability, required]: readonly [number, Feature?] = FEATURES[name];
+      if (random.chance(probability) && (required === undefined || this.has(required))) this.drawn.add(name);
+    }
+    this.settings = settings({
+      ...(this.has('origin expiry') && { originExpiry: SHORT_EXPIRY_MS }),
+      ...(this.has('route rumors') && { routeRumorInterval: 5_000 }),
+      ...(this.has('sparse overlay') && { minNeighbors: 2, maxNeighbors: 3 }),
+    });
+    this.strategy = BUILT_IN_STRATEGIES[this.has('mongering') ? 'mongering' : 'tree'];
+    this.linkFaults = this.drawLinkFaults();
+  }
+
+  has(feature: Feature): boolean {
+    return this.drawn.has(feature);
+  }
+
+  /** Maximum time that a disk takes to delete a file that retention has removed, in milliseconds. */
+  get maxDeletionMs(): number {
+    return this.has('slow disks') ? 2 * MAX_STALL_MS : 500;
+  }
+
+  drawMachine(index: number): Machine {
+    const { random } = this;
+    const isSmall = this.has('unequal retention') && random.chance(0.7);
+    const retention = random.chance(0.7)
+      ? { maxLogEntries: 4 + random.below(30) }
+      : { maxLogBytes: 10_000 + random.below(30_000) };
+    const declines = this.has('declined history') && random.chance(0.4);
+    const maxOffset = this.has('origin expiry') ? MAX_OFFSET_WITH_EXPIRY_MS : MAX_OFFSET_MS;
+    return {
+      node: {
+        name: `n${index}`,
+        settings: { ...(isSmall && retention), ...(declines && { joinHistory: drawFrom(random, [0, 3]) }) },
+      },
+      disk: {
+        ...RELIABLE_DISK,
+        syncLatency: { min: 1, max: this.has('slow disks') ? drawFrom(random, [10, 300]) : 10 },
+        powerLoss: 0.5,
+        ...(isSmall && { retentionSize: 4_000 + random.below(16_000) }),
+      },
+      clockOffsetMs: this.has('clock offsets') ? random.below(2 * maxOffset) - maxOffset : 0,
+    };
+  }
+
+  /** Returns the size of the next message, in bytes. */
+  drawMessageBytes(): number {
+    const { random } = this;
+    return random.below(this.has('large messages') && random.chance(0.3) ? 8_000 : 200);
+  }
+
+  private drawLinkFaults(): readonly Fault[] {
+    const { random } = this;
+    const min = drawFrom(random, [1, 5, 50]);
+    const faults: Fault[] = [
+      { kind: 'delay', distribution: 'uniform', min, max: this.has('reordering') ? min + 1 + random.below(40) : min },
+    ];
+    if (this.has('small MTU')) faults.push({ kind: 'mtu', bytes: drawFrom(random, [1_280, 1_500]) });
+    if (this.has('packet loss')) faults.push({ kind: 'loss', probability: drawFrom(random, [0.02, 0.05, 0.1]) });
+    if (this.has('duplication')) faults.push({ kind: 'duplication', probability: 0.1 });
+    if (this.has('bandwidth limit')) {
+      const bytesPerSecond = drawFrom(random, [16_000, 32_000, 125_000]);
+      const queueBytes = this.has('small queues') ? 4_500 : 65_536;
+      faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes });
+    }
+    return faults;
+  }
+}
+
+export function drawFrom<const Item>(random: Random, list: readonly Item[]): Item {
+  return list[random.below(list.length)] as Item;
+}

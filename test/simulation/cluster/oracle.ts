@@ -1,0 +1,378 @@
+// The oracle of the swarm simulation, which checks the properties in docs/concepts/delivery-guarantees.md:
+//
+// - `delivery`: every acknowledged message reaches every surviving member, unless all nodes that had it crashed, a stop
+//   reported the loss, or retention removed it and a gap says so.
+// - `only copy`: a publisher with a reachable neighbor never evicts the only copy of a message.
+// - `needless gap`: no gap covers a message that a reachable member retained throughout, unless the node declined it.
+// - `false failure`: load alone causes no failure report.
+// - `history`: identity, order and the absence of duplicates (see `HistoryChecker`), and durability.
+//
+// The oracle keeps its own record of every copy of every message. It observes only the entries that a log appends and
+// evicts, and the bytes on the disks. It does not read version vectors, acknowledgments or backlogs.
+
+import { epochOf, nodeNameOf } from '../../../src/core/protocol/epoch.js';
+import type { Member } from '../../../src/core/protocol/member.js';
+import type { MessageLog } from '../../../src/core/rumors/log.js';
+import { type LogEntry, summarize } from '../../../src/core/rumors/log-entry.js';
+import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import type { VirtualLogDisk } from '../../../src/testbed/engines/emulated/log-disks.js';
+import { type CheckedGap, type CheckedMessage, type EpochName, HistoryChecker } from '../../support/history-checker.js';
+import { textOf } from '../../support/messages.js';
+import { type Features, MAX_OFFSET_WITH_EXPIRY_MS } from './features.js';
+import { MIN_REACHABLE_MS, type Reachability } from './reachability.js';
+import { formatTime, type Report } from './report.js';
+
+/** Time that an origin must have left before it expires for its messages to be owed, in milliseconds. */
+const EXPIRY_MARGIN_MS = 10_000 + 2 * MAX_OFFSET_WITH_EXPIRY_MS;
+/** Time for which a stopping node may rely on a confirmation from a neighbor, in milliseconds. */
+const CONFIRMATION_MS = 1_000;
+/** Matches the label at the start of each payload, by which the oracle finds messages on a disk. */
+const LABEL_PATTERN = /<message \d+>/g;
+
+interface Message extends CheckedMessage {
+  readonly publishedAt: number;
+  /** The time at which each node first received the message. */
+  readonly receivedAt: Map<number, number>;
+  isAcknowledged: boolean;
+  /** The node whose graceful stop discarded the last copy without reporting it. */
+  droppedBy?: number;
+}
+
+/** One entry of a log. An entry has either a message or a gap. */
+export interface Entry {
+  readonly message?: Message;
+  readonly gap?: CheckedGap;
+  readonly at: number;
+  /** Whether the node published the message, as opposed to fetching it back from its peers. */
+  readonly isOwn: boolean;
+}
+
+/** A message that a node has retained since the time `at`. */
+interface Copy {
+  readonly message: Message;
+  readonly at: number;
+  readonly isInMemory: boolean;
+}
+
+/** One log, including the entries that it has evicted. A restart continues the log only if the disk is intact. */
+interface Log {
+  readonly name: string;
+  readonly mayDecline: boolean;
+  readonly entries: Entry[];
+  /** The log of the running node, or undefined if the node is not running. */
+  live: MessageLog | undefined;
+  /** Number of entries that have been evicted from memory. */
+  evictedCount: number;
+  /** Number of entries that a watcher has been able to read. */
+  visibleCount: number;
+  /** The labels of the messages that are on the disk, or are being written to it. */
+  onDisk: Set<string>;
+  crashedAt?: number;
+}
+
+export class Oracle {
+  private readonly checker = new HistoryChecker();
+  private readonly messages = new Map<string, Message>();
+  /** The latest log of each node. */
+  private readonly logs: Log[] = [];
+  private readonly allLogs: Log[] = [];
+  /** The messages that left their publisher's log before any other node had them. */
+  private readonly evictions: { readonly message: Message; readonly publisher: number; readonly at: number }[] = [];
+  private readonly watchedDisks = new Set<VirtualLogDisk>();
+
+  constructor(
+    private readonly network: EmulatedEngine,
+    private readonly features: Features,
+    private readonly reachability: Reachability,
+    private readonly report: Report,
+  ) {}
+
+  /** Returns a copy of the entries of a node's log, to accompany a backup of its disk. */
+  copyEntries(node: number): readonly Entry[] {
+    return [...this.logOf(node).entries];
+  }
+
+  /** Starts to observe a node. `entries` are those of a new or replaced disk, and undefined if the disk is intact. */
+  onStarted(node: number, entries: readonly Entry[] | undefined): void {
+    const { log: live, origin, name, settings } = this.network.node(node);
+    if (entries !== undefined) {
+      this.logs[node] = {
+        name: `${name} (log of ${formatTime(this.network.now)})`,
+        mayDecline: settings.joinHistory < this.features.settings.joinHistory,
+        entries: [...entries],
+        live,
+        evictedCount: 0,
+        visibleCount: 0,
+        onDisk: new Set(),
+      };
+      this.allLogs.push(this.logOf(node));
+    }
+    const log = Object.assign(this.logOf(node), { live, evictedCount: live.oldest });
+    if (live.next > log.entries.length) this.report.fail('history', `${name} restored entries that it never had`);
+    const lost = log.entries.splice(live.next);
+    if (live.next < log.visibleCount || (entries === undefined && lost.some(isAcknowledgedOwn)))
+      this.report.fail('history', `${name} lost durable entries in a restart`);
+    const predecessor = log.entries.findLast(({ message, isOwn }) => isOwn && message !== undefined)?.message;
+    if (predecessor !== undefined) this.checker.onEpochStarted(toEpochName(origin), predecessor);
+    this.watchDisk(node);
+    // Intercept the entries, because a log may evict them in the step that appends them.
+    const append = live.append.bind(live);
+    live.append = (entry) => {
+      this.onAppended(node, entry, summarize(entry).origin === origin);
+      return append(entry);
+    };
+  }
+
+  private watchDisk(node: number): void {
+    const disk = this.network.logDisks?.diskOf(node);
+    if (disk === undefined) return;
+    this.logOf(node).onDisk = new Set(disk.list().flatMap((name) => readLabels(disk, name)));
+    if (this.watchedDisks.has(disk)) return;
+    this.watchedDisks.add(disk);
+    const remove = disk.remove.bind(disk);
+    disk.remove = (name, onDone) => {
+      const log = this.logOf(node);
+      const labels = new Set(disk.list().includes(name) ? readLabels(disk, name) : []);
+      for (const label of labels) log.onDisk.delete(label);
+      for (const entry of log.live === undefined ? [] : log.entries.slice(0, log.evictedCount))
+        if (entry.message !== undefined && labels.has(labelOf(entry.message.text))) this.onEvicted(node, entry);
+      remove(name, onDone);
+    };
+  }
+
+  private onAppended(node: number, entry: LogEntry, isOwn: boolean): void {
+    const { now } = this.network;
+    const log = this.logOf(node);
+    const { origin, id } = summarize(entry);
+    if (entry.kind === 'gap') {
+      const { firstId, lastId, reason } = entry.gap;
+      const gap = { ...toEpochName(origin), firstId, lastId, isDeclined: reason === 'declined', offeredIds: [] };
+      this.report.note('gap', `n${node} skips ${formatRange(gap, firstId, lastId)} as ${reason}`);
+      if (!gap.isDeclined) {
+        this.checkOnlyCopies(node, gap);
+        this.checkGap(node, gap);
+      }
+      log.entries.push({ gap, at: now, isOwn });
+      return;
+    }
+    const received = { ...toEpochName(origin), id, text: textOf(entry.message) };
+    const label = labelOf(received.text);
+    const known = this.messages.get(label);
+    const first = { publishedAt: now, receivedAt: new Map(), isAcknowledged: false };
+    // A copy that differs from the original gets its own record, so that `HistoryChecker` reports the difference.
+    const isSame = known?.epoch === received.epoch && known.id === id && known.text === received.text;
+    const message: Message = isSame ? known : { ...received, ...first };
+    if (known === undefined) this.messages.set(label, message);
+    if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
+    if (this.features.has('disks')) log.onDisk.add(label);
+    log.entries.push({ message, at: now, isOwn });
+  }
+
+  onAcknowledged(origin: string, id: number, text: string): void {
+    this.checker.onAcknowledged({ ...toEpochName(origin), id, text });
+    const message = this.messages.get(labelOf(text));
+    if (message === undefined) this.report.fail('delivery', `${labelOf(text)} was acknowledged but never logged`);
+    else message.isAcknowledged = true;
+  }
+
+  /** Observes evictions from memory. Call this method after the events of each point in time. */
+  poll(): void {
+    for (let node = 0; node < this.logs.length; node++) {
+      const log = this.logOf(node);
+      if (log.live === undefined) continue;
+      log.visibleCount = Math.max(log.visibleCount, log.live.durable?.persistedEnd ?? log.live.next);
+      while (log.evictedCount < log.live.oldest) this.onEvicted(node, log.entries[log.evictedCount++] as Entry);
+    }
+  }
+
+  onCrashed(node: number): void {
+    this.poll();
+    Object.assign(this.logOf(node), { live: undefined, crashedAt: this.network.now });
+  }
+
+  /**
+   * Examines an entry that has left the log in memory or the disk. If that was the last known copy, the publisher may
+   * still keep the message outside its log. `checkOnlyCopies` therefore decides from the outcome.
+   */
+  private onEvicted(node: number, { message, isOwn }: Entry): void {
+    if (message === undefined || !isOwn || message.receivedAt.size > 1) return;
+    if (this.logOf(node).onDisk.has(labelOf(message.text))) return;
+    this.evictions.push({ message, publisher: node, at: this.network.now });
+  }
+
+  /** Checks whether a node skips a message because its neighbor, the publisher, has evicted the only copy. */
+  private checkOnlyCopies(node: number, gap: CheckedGap): void {
+    for (const { message, publisher, at } of this.evictions) {
+      if (!covers(gap, message) || message.receivedAt.size > 1 || this.mayExpire(message)) continue;
+      if (!this.reachability.listNeighbors(publisher, at).includes(node)) continue;
+      const problem = `n${node} skipped ${describe(message)}, which its neighbor n${publisher} evicted at ${formatTime(at)}`;
+      return this.report.fail('only copy', problem);
+    }
+  }
+
+  private checkGap(node: number, gap: CheckedGap): void {
+    const { now, time } = this.network;
+    for (const source of this.reachability.listSources(node)) {
+      const retained = this.listRetained(source).findLast(
+        ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
+      );
+      if (retained === undefined) continue;
+      const problem = `n${node} skipped ${describe(retained.message)} at ${formatTime(now)}, although n${source} retained it`;
+      if (retained.isInMemory) return this.report.fail('needless gap', problem);
+      // Retention may already have removed the message, although the disk has not deleted its file yet.
+      const { live } = this.logOf(source);
+      time.at(now + this.features.maxDeletionMs, () => {
+        const log = this.logOf(source);
+        if (log.live === live && log.onDisk.has(labelOf(retained.message.text)))
+          this.report.fail('needless gap', problem);
+      });
+    }
+  }
+
+  /**
+   * Checks a graceful stop that has just ended.
+   *
+   * @param reportedCount Number of messages that the node has reported as not handed over.
+   */
+  onStopped(node: number, startedAt: number, reportedCount: number): void {
+    this.poll();
+    const log = this.logOf(node);
+    // The node cannot notice in time if the neighbor that has taken a message crashes during the stop.
+    const others = this.allLogs.filter(
+      (other) =>
+        other !== log &&
+        (other.live !== undefined || (other.crashedAt ?? Number.NEGATIVE_INFINITY) >= startedAt - CONFIRMATION_MS),
+    );
+    const isStranded = (message: Message): boolean =>
+      message.isAcknowledged && !others.some((other) => hasPassed(other, message));
+    const retained = this.listRetained(node).map(({ message }) => message);
+    const stranded = retained.filter(isStranded);
+    // Without a report or a gap, a message that the node evicted while it was cut off would vanish silently.
+    const unseen = log.entries
+      .flatMap(({ message }) => message ?? [])
+      .filter((message) => message.receivedAt.size === 1 && !this.mayExpire(message) && isStranded(message));
+    if (reportedCount < Math.max(stranded.length, Math.min(1, unseen.length)))
+      for (const message of [...stranded, ...unseen]) message.droppedBy = node;
+    log.live = undefined;
+  }
+
+  /** Checks a report that a member has failed. */
+  onFailureReport(observer: number, { name, epoch }: Member): void {
+    const member = this.network.find(name) as number;
+    const isRunning = this.logOf(member).live !== undefined && epochOf(this.network.node(member).origin) === epoch;
+    if (!isRunning || this.reachability.explainsFailure(observer, member)) return;
+    this.report.fail('false failure', `n${observer} reported ${name} as failed, although no fault separated them`);
+  }
+
+  /**
+   * Describes the messages that the survivors still lack, with neither a copy nor a gap. A survivor's log must contain
+   * a message for it to be owed. Any other message was lost in a crash or a stop, which `finish` checks.
+   *
+   * @param healedAt Time at which the last fault ended. Origins that were about to expire at that time are not owed.
+   */
+  listUndelivered(healedAt: number): readonly string[] {
+    const survivors = this.reachability.active;
+    const current = new Set(survivors.map((node) => epochOf(this.network.node(node).origin)));
+    // A log accounts for each epoch without holes, so the newest message of the epoch stands for all of them.
+    const newest = new Map<string, Message>();
+    for (const { message } of survivors.flatMap((node) => this.logOf(node).entries))
+      if (message !== undefined && message.id > (newest.get(message.epoch)?.id ?? 0))
+        newest.set(message.epoch, message);
+    return [...newest.values()]
+      .filter((message) => current.has(message.epoch) || !this.mayExpire(message, healedAt))
+      .flatMap((message) =>
+        survivors
+          .filter((node) => !hasPassed(this.logOf(node), message))
+          .map((node) => `n${node} has neither a copy of nor a gap for ${describe(message)}`),
+      );
+  }
+
+  /** Runs the checks that need the whole run. */
+  finish(healedAt: number): void {
+    const { report, checker } = this;
+    this.poll();
+    for (const problem of this.listUndelivered(healedAt)) report.fail('delivery', problem);
+    for (const node of this.reachability.active) {
+      const delivered = new Set(this.logOf(node).entries.map(({ message }) => message));
+      for (const message of this.messages.values())
+        if (message.droppedBy !== undefined && !delivered.has(message))
+          report.fail('delivery', `the stop of n${message.droppedBy} did not report the loss of ${describe(message)}`);
+    }
+    checker.checkHistories(
+      this.allLogs.map(({ name, mayDecline, entries, visibleCount }) => ({
+        name,
+        mayDecline,
+        events: entries.slice(0, visibleCount).flatMap(({ message, gap }) => message ?? gap ?? []),
+      })),
+    );
+    for (const problem of checker.failures) report.fail('history', problem);
+  }
+
+  /** Returns the messages that a node has in memory or on disk. A gap ends the retention of its epoch's earlier IDs. */
+  private listRetained(node: number): readonly Copy[] {
+    const { entries, live, onDisk } = this.logOf(node);
+    const gapEnds = new Map(
+      entries.flatMap(({ gap }) => (gap === undefined ? [] : [[gap.epoch, gap.lastId] as const])),
+    );
+    return entries.flatMap(({ message, at }, position) => {
+      if (message === undefined || message.id < (gapEnds.get(message.epoch) ?? 0) || this.mayExpire(message)) return [];
+      const isInMemory = position >= (live as MessageLog).oldest;
+      return isInMemory || onDisk.has(labelOf(message.text)) ? [{ message, at, isInMemory }] : [];
+    });
+  }
+
+  private mayExpire({ publishedAt }: Message, now = this.network.now): boolean {
+    return now + EXPIRY_MARGIN_MS - publishedAt > this.features.settings.originExpiry;
+  }
+
+  private logOf(node: number): Log {
+    return this.logs[node] as Log;
+  }
+}
+
+/** Returns a unique payload of about `bytes` bytes. */
+export function createPayload(number: number, bytes: number): string {
+  return `<message ${number}>`.padEnd(bytes, '.');
+}
+
+/** Returns the labels of the payloads that some bytes contain. */
+export function findLabels(bytes: Uint8Array): readonly string[] {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1').match(LABEL_PATTERN) ?? [];
+}
+
+function labelOf(text: string): string {
+  return text.slice(0, text.indexOf('>') + 1);
+}
+
+function readLabels(disk: VirtualLogDisk, name: string): readonly string[] {
+  const file = disk.open(name);
+  const bytes = new Uint8Array(file.size);
+  file.read(0, bytes);
+  return findLabels(bytes);
+}
+
+function isAcknowledgedOwn({ message, isOwn }: Entry): boolean {
+  return isOwn && message?.isAcknowledged === true;
+}
+
+function covers({ epoch, firstId, lastId }: CheckedGap, message: Message): boolean {
+  return epoch === message.epoch && firstId <= message.id && message.id <= lastId;
+}
+
+/** Returns whether a log has, or once had, a message or a gap that covers it. */
+function hasPassed({ entries }: Log, wanted: Message): boolean {
+  return entries.some(({ message, gap }) => message === wanted || (gap !== undefined && covers(gap, wanted)));
+}
+
+function toEpochName(origin: string): EpochName {
+  return { origin: nodeNameOf(origin), epoch: epochOf(origin) };
+}
+
+function formatRange({ origin, epoch }: EpochName, ...ids: readonly number[]): string {
+  return `${origin}@${epoch.slice(0, 4)}:${ids.join('-')}`;
+}
+
+function describe(message: Message): string {
+  const copies = Array.from(message.receivedAt, ([node, at]) => `n${node} at ${formatTime(at)}`);
+  return `${formatRange(message, message.id)} (logged by ${copies.join(', ')})`;
+}

@@ -1,0 +1,122 @@
+// Records which nodes of the swarm simulation can reach each other, and since when. The record follows from the
+// injected faults and the emulator's links, and not from what the nodes report about their peers.
+
+import type { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import { type Features } from './features.js';
+
+/**
+ * Time for which a node must have been reachable before a guarantee depends on it, in milliseconds. It covers several
+ * requests, so that packet loss cannot explain a violation.
+ */
+export const MIN_REACHABLE_MS = 4_000;
+/** Time after a fault during which the fault can explain a failure report, in milliseconds. */
+const MAX_DETECTION_MS = 10_000;
+
+/** The time since which a relation has held for each pair of nodes. */
+class PairTimes {
+  private times: (number | undefined)[][] = [];
+
+  update(nodes: readonly number[], now: number, listRelated: (node: number) => readonly number[]): void {
+    const previous = this.times;
+    this.times = [];
+    for (const node of nodes) {
+      const row: number[] = (this.times[node] = []);
+      for (const other of listRelated(node)) row[other] = previous[node]?.[other] ?? now;
+    }
+  }
+
+  /** Returns Infinity if the relation does not hold. */
+  since(a: number, b: number): number {
+    return this.times[a]?.[b] ?? Number.POSITIVE_INFINITY;
+  }
+}
+
+export class Reachability {
+  /** The nodes that are running, and are neither paused nor stopping. */
+  active: readonly number[] = [];
+  readonly stopping = new Set<number>();
+  /** The nodes on one side of the partition. Empty if there is no partition. */
+  side: readonly number[] = [];
+  private readonly linked = new PairTimes();
+  /** Pairs that a path of working links connects. */
+  private readonly connected = new PairTimes();
+  private readonly activeSince = new Map<number, number>();
+  /** Time at which each node first had a working link in its current run. */
+  private readonly firstLinkAt = new Map<number, number>();
+  private lastFaultAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly network: EmulatedEngine,
+    private readonly features: Features,
+  ) {}
+
+  onStarted(node: number): void {
+    this.firstLinkAt.delete(node);
+  }
+
+  /** Records that a crash, a stop, a pause or a partition has just begun or ended. */
+  onFault(): void {
+    this.lastFaultAt = this.network.now;
+    this.update();
+  }
+
+  update(): void {
+    const { network, activeSince } = this;
+    const { now } = network;
+    this.active = [...network.names.keys()].filter((node) => network.state(node) === 'up' && !this.stopping.has(node));
+    this.linked.update(this.active, now, (node) => this.listLinked(node));
+    this.connected.update(this.active, now, (node) => this.listConnected(node));
+    for (const node of activeSince.keys()) if (!this.active.includes(node)) activeSince.delete(node);
+    for (const node of this.active) {
+      if (!activeSince.has(node)) activeSince.set(node, now);
+      if (!this.firstLinkAt.has(node) && this.listLinked(node).length > 0) this.firstLinkAt.set(node, now);
+    }
+  }
+
+  /** Returns the neighbors that a node has been able to reach ever since `MIN_REACHABLE_MS` before the time `at`. */
+  listNeighbors(node: number, at: number): readonly number[] {
+    return this.active.filter((other) => this.linked.since(node, other) <= at - MIN_REACHABLE_MS);
+  }
+
+  /**
+   * Returns the nodes that a node could have asked for history during the last `MIN_REACHABLE_MS`, or ever since its
+   * first link if that is more recent. These are its neighbors in a fixed topology, and otherwise all members.
+   */
+  listSources(node: number): readonly number[] {
+    const start = this.network.now - MIN_REACHABLE_MS;
+    const canDial = this.features.has('self-organization');
+    const times = canDial ? this.connected : this.linked;
+    const reached = this.active.filter(
+      (other) => times.since(node, other) <= Math.max(start, this.firstLinkAt.get(node) ?? start),
+    );
+    // A joiner can learn only of members that the other members already list.
+    const isEstablished = (source: number): boolean =>
+      (this.activeSince.get(source) as number) <= start &&
+      (!canDial || reached.every((other) => other === source || times.since(source, other) <= start));
+    return reached.filter((source) => times.since(node, source) <= start || isEstablished(source));
+  }
+
+  /** Returns whether a recent fault, or a fault that still separates the two nodes, explains a failure report. */
+  explainsFailure(observer: number, member: number): boolean {
+    if (this.network.now - this.lastFaultAt <= MAX_DETECTION_MS) return true;
+    // Load can break the links that members choose, so only fixed links count here.
+    return this.features.has('self-organization')
+      ? !this.canCommunicate(observer, member)
+      : this.connected.since(observer, member) === Number.POSITIVE_INFINITY;
+  }
+
+  private canCommunicate(a: number, b: number): boolean {
+    const { active, side } = this;
+    return active.includes(a) && active.includes(b) && side.includes(a) === side.includes(b);
+  }
+
+  private listLinked(node: number): readonly number[] {
+    return [...this.network.neighbors(node)].filter((other) => this.canCommunicate(node, other));
+  }
+
+  private listConnected(node: number): readonly number[] {
+    const found = new Set([node]);
+    for (const next of found) for (const other of this.listLinked(next)) found.add(other);
+    return [...found].slice(1);
+  }
+}

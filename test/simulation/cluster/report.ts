@@ -1,0 +1,59 @@
+// The timeline and the violations of one run of the swarm simulation, from which a counterexample is printed.
+
+export type Property =
+  | 'delivery'
+  | 'only copy'
+  | 'needless gap'
+  | 'false failure'
+  | 'history'
+  | 'membership'
+  | 'encryption'
+  | 'progress';
+
+export const EVENT_KINDS = [
+  'configuration',
+  'publication',
+  'crash',
+  'restart',
+  'lost disk',
+  'backup',
+  'restored backup',
+  'stalled disk',
+  'join',
+  'stop',
+  'pause',
+  'partition',
+  'gap',
+  'member',
+  'healing',
+] as const;
+type EventKind = (typeof EVENT_KINDS)[number];
+
+export class Report {
+  /** The kinds of events that have occurred, so that a test can check that its seeds exercise all of them. */
+  readonly kinds = new Set<EventKind>();
+  /** The first violation of each property. Later violations are usually consequences of the first. */
+  readonly violations = new Map<Property, string>();
+  readonly timeline: string[] = [];
+
+  constructor(private readonly now: () => number) {}
+
+  note(kind: EventKind, description: string): void {
+    this.kinds.add(kind);
+    this.addLine(description);
+  }
+
+  fail(property: Property, problem: string): void {
+    if (this.violations.has(property)) return;
+    this.violations.set(property, `${property}: at ${formatTime(this.now())}, ${problem}`);
+    this.addLine(`VIOLATION of "${property}": ${problem}`);
+  }
+
+  private addLine(text: string): void {
+    this.timeline.push(`${formatTime(this.now()).padStart(10)}  ${text}`);
+  }
+}
+
+export function formatTime(ms: number): string {
+  return `${(ms / 1_000).toFixed(3)} s`;
+}

@@ -1,0 +1,420 @@
+// One run of the swarm simulation of a cluster.
+//
+// The seed determines the features (features.ts), the topology and a sequence of actions that those features allow.
+// Finally, all faults are healed and the cluster must converge. The oracle (oracle.ts) observes the whole run.
+
+import { createHash } from 'node:crypto';
+import { epochOf } from '../../../src/core/protocol/epoch.js';
+import { PeersterError } from '../../../src/core/protocol/errors.js';
+import type { NodeEvent } from '../../../src/core/protocol/events.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
+import type { DiskBackup } from '../../../src/testbed/engines/emulated/log-disks.js';
+import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
+import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import type { NodeState } from '../../../src/testbed/scenario/scenario-node.js';
+import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
+import { encryptedKindOf } from '../../../src/wire/cluster-header.js';
+import { linksBetween } from '../../support/graphs.js';
+import { drawFrom, type Feature, Features, MAX_STALL_MS, type Machine } from './features.js';
+import { createPayload, type Entry, findLabels, Oracle } from './oracle.js';
+import { Reachability } from './reachability.js';
+import { formatTime, Report } from './report.js';
+
+/** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
+const HEAL_TIMEOUT_MS = 180_000;
+/** Maximum number of nodes that a run creates. */
+const MAX_NODES = 7;
+/** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
+const MAX_BURST_MESSAGES = 300;
+/** The node through which the members of a self-organizing cluster join. It may crash, but never leaves for good. */
+const SEED_NODE = 0;
+
+export interface SwarmResult {
+  readonly features: ReadonlySet<Feature>;
+  readonly report: Report;
+  /** A hash of the amount of traffic and of the contents of all encrypted datagrams. */
+  readonly digest: string;
+}
+
+/** An action, its relative frequency, and the feature that enables it. */
+type Action = readonly [run: (node: number) => void | Promise<void>, weight: number, feature?: Feature];
+
+class Swarm {
+  private readonly random: Random;
+  private readonly features: Features;
+  private readonly machines: Machine[] = [];
+  private readonly faults: ActiveFaults;
+  private readonly network: EmulatedEngine;
+  private readonly reachability: Reachability;
+  private readonly oracle: Oracle;
+  private readonly report = new Report(() => this.network.now);
+  private readonly backups = new Map<number, { readonly disk: DiskBackup; readonly entries: readonly Entry[] }>();
+  private readonly hash = createHash('sha1');
+  private partitionId: string | undefined;
+  private publishedCount = 0;
+  /** Number of publications and stops that have not returned yet. */
+  private pendingCalls = 0;
+  private encryptedBytes = 0;
+
+  constructor(seed: number) {
+    const random = (this.random = new Random(seed).fork('actions'));
+    const features = (this.features = new Features(new Random(seed).fork('features')));
+    for (let count = 3 + random.below(3); count > 0; count--) this.addMachine();
+    const nodes = this.machines.map(({ node }) => node);
+    this.faults = new ActiveFaults(
+      random.fork('faults'),
+      nodes.map(({ name }) => name),
+      features.linkFaults.map((fault) => ({ on: { links: 'all' }, fault })),
+    );
+    const topology = features.has('self-organization')
+      ? undefined
+      : drawFrom(random, ['line', 'ring', 'star', 'complete']);
+    this.network = EmulatedEngine.open({
+      seed,
+      cluster: 'simulation',
+      encrypted: features.has('encryption'),
+      membership: features.has('membership') ? { seeds: topology === undefined ? [`n${SEED_NODE}`] : [] } : undefined,
+      settings: features.settings,
+      strategy: features.strategy,
+      nodes,
+      links: topology ? makeLinks(topology, nodes.length, random.fork('topology')) : linksBetween(nodes.length, []),
+      behavior: this.faults,
+      storage: features.has('disks') ? RELIABLE_DISK : undefined,
+      diskBehaviorOf: (node) => this.machineOf(node).disk,
+      clockOffsetOf: (node) => this.machineOf(node).clockOffsetMs,
+    });
+    this.reachability = new Reachability(this.network, features);
+    this.oracle = new Oracle(this.network, features, this.reachability, this.report);
+    this.observeNetwork();
+    this.report.note('configuration', `${topology ?? 'chosen'} links with ${JSON.stringify(features.linkFaults)}`);
+    for (const node of nodes.keys()) this.onCreated(node);
+  }
+
+  async run(): Promise<SwarmResult> {
+    const { network, random, features, report } = this;
+    const actions = this.listActions();
+    await this.wait(drawFrom(random, [0, 5_000, 5_000]));
+    for (let steps = 20 + random.below(20); steps > 0; steps--) {
+      const { active } = this.reachability;
+      if (random.chance(active.length === 0 ? 1 : 0.2)) await this.recoverNode();
+      else await drawFrom(random, actions)(drawFrom(random, active));
+      await this.wait(random.below(random.chance(0.15) ? 8_000 : 500));
+    }
+    await this.heal();
+    await this.checkConvergence();
+    if (features.has('encryption') && !features.has('duplication') && this.encryptedBytes !== network.sent.bytes)
+      report.fail(
+        'encryption',
+        `the datagrams have ${this.encryptedBytes} bytes, but ${network.sent.bytes} were counted`,
+      );
+    await network.close();
+    return { features: features.drawn, report, digest: this.hash.update(JSON.stringify(network.sent)).digest('hex') };
+  }
+
+  /** Returns the actions that the features allow. Each action is repeated according to its weight. */
+  private listActions(): readonly Action[0][] {
+    const actions: readonly Action[] = [
+      [(node) => this.publish(node, 1 + this.random.below(8)), 8],
+      [(node) => this.publishBurst(node), 2, 'bursts'],
+      [(node) => this.crash(node), 3, 'crashes'],
+      [(node) => this.stop(node), 2, 'graceful stops'],
+      [(node) => this.join(node), 2, 'joins'],
+      [(node) => this.pause(node), 1, 'pauses'],
+      [(node) => this.backUp(node), 2, 'backups'],
+      [(node) => this.stallDisk(node), 1, 'slow disks'],
+      [() => this.togglePartition(), 2, 'partitions'],
+    ];
+    return actions
+      .filter(([, , feature]) => feature === undefined || this.features.has(feature))
+      .flatMap(([run, weight]) => Array.from({ length: weight }, () => run));
+  }
+
+  private async wait(ms: number): Promise<void> {
+    await this.network.time.until(() => {
+      this.oracle.poll();
+      return false;
+    }, ms);
+  }
+
+  // Observation.
+
+  private observeNetwork(): void {
+    const { network } = this;
+    network.observe({
+      wants: (kind) => kind === 'member' || kind === 'join-refused',
+      onEvent: (_at, node, event) => this.onEvent(node, event),
+      onLinkChange: () => this.reachability.update(),
+    });
+    if (!this.features.has('encryption')) return;
+    this.encryptedBytes = network.sent.bytes;
+    network.observeDatagrams({
+      sent: (_at, from, _to, datagram) => {
+        this.encryptedBytes += datagram.length;
+        this.hash.update(datagram);
+        if (encryptedKindOf(datagram) === undefined || findLabels(datagram).length > 0)
+          this.report.fail('encryption', `n${from} sent a datagram that is not encrypted`);
+      },
+    });
+  }
+
+  private onEvent(node: number, event: NodeEvent): void {
+    if (event.kind === 'join-refused') this.report.fail('membership', `n${node} was refused: ${event.reason}`);
+    if (event.kind !== 'member' || event.reason === 'joined') return;
+    this.report.note('member', `n${node} reports ${event.member.name} as ${event.reason}`);
+    if (event.reason === 'unreachable') this.oracle.onFailureReport(node, event.member);
+  }
+
+  private onCreated(node: number): void {
+    const { disk, clockOffsetMs, node: scenarioNode } = this.machineOf(node);
+    const { retentionSize, syncLatency } = disk;
+    const details = {
+      ...scenarioNode.settings,
+      ...(this.features.has('disks') && { retentionSize: String(retentionSize), maxSyncMs: syncLatency.max }),
+      ...(clockOffsetMs !== 0 && { clockOffsetMs }),
+    };
+    this.report.note('configuration', `n${node} starts with ${JSON.stringify(details)}`);
+    this.onStarted(node, []);
+  }
+
+  private onStarted(node: number, entries: readonly Entry[] | undefined): void {
+    this.oracle.onStarted(node, entries);
+    this.reachability.onStarted(node);
+    this.reachability.update();
+  }
+
+  // Actions.
+
+  private publish(node: number, count: number): void {
+    const { network, report } = this;
+    const { origin } = network.node(node);
+    const texts = Array.from({ length: count }, () =>
+      createPayload(++this.publishedCount, this.features.drawMessageBytes()),
+    );
+    report.note('publication', `n${node} publishes ${count} messages with ${texts.join('').length} bytes`);
+    for (const text of texts)
+      this.track(
+        network.publish(node, text).then(
+          (id) => this.oracle.onAcknowledged(origin, id, text),
+          (error: unknown) => {
+            // A node may refuse a message, for example because it is stopping or its backlog is full.
+            if (!(error instanceof PeersterError)) throw error;
+          },
+        ),
+      );
+    this.oracle.poll();
+  }
+
+  private publishBurst(node: number): void {
+    this.publish(node, this.publishedCount < MAX_BURST_MESSAGES ? 40 + this.random.below(160) : 1);
+  }
+
+  /** In half of the cases, lets a node publish just before a fault, so that it has messages in flight. */
+  private async maybePublish(node: number): Promise<void> {
+    if (this.random.chance(0.5)) return;
+    if (this.features.has('bursts') && this.random.chance(0.5)) this.publishBurst(node);
+    else this.publish(node, 1 + this.random.below(8));
+    await this.wait(this.random.below(30));
+  }
+
+  private async crash(node: number): Promise<void> {
+    await this.maybePublish(node);
+    this.report.note('crash', `n${node} crashes`);
+    this.oracle.onCrashed(node);
+    await this.network.crash(node);
+    this.reachability.onFault();
+  }
+
+  /** Begins a graceful stop. Other actions continue meanwhile, so several nodes can stop at once. */
+  private async stop(node: number): Promise<void> {
+    const { reachability, random } = this;
+    if (reachability.active.length <= 2) return;
+    await this.maybePublish(node);
+    this.report.note('stop', `n${node} begins a graceful stop`);
+    reachability.stopping.add(node);
+    reachability.onFault();
+    this.track(this.awaitStop(node, random.chance(0.6) && !this.mustReturn(node)));
+  }
+
+  private async awaitStop(node: number, isPermanent: boolean): Promise<void> {
+    const { network, reachability } = this;
+    const startedAt = network.now;
+    await network.control(node)?.leave();
+    const count = network.node(node).drainReport?.remainingMessages ?? 0;
+    this.report.note(
+      'stop',
+      `n${node} has stopped${isPermanent ? ' for good' : ''} and reports ${count} messages left`,
+    );
+    this.oracle.onStopped(node, startedAt, count);
+    if (isPermanent) await network.remove(node);
+    reachability.stopping.delete(node);
+    reachability.onFault();
+  }
+
+  private async pause(node: number): Promise<void> {
+    this.report.note('pause', `n${node} is paused`);
+    await this.network.pause(node);
+    this.reachability.onFault();
+  }
+
+  /** Resumes a paused node, or restarts a crashed node. Rarely, the crashed node is removed for good instead. */
+  private async recoverNode(): Promise<void> {
+    const { random, features } = this;
+    const nodes = this.listNodes('paused', 'down');
+    if (nodes.length === 0) return;
+    const node = drawFrom(random, nodes);
+    if (this.network.state(node) === 'paused') return this.resume(node);
+    if (random.chance(0.1) && !this.mustReturn(node) && this.reachability.active.length >= 2) {
+      this.report.note('crash', `n${node} is removed and never returns`);
+      return this.network.remove(node);
+    }
+    if (this.backups.has(node) && random.chance(0.5)) return this.restart(node, 'restored backup');
+    return this.restart(node, features.has('lost disks') && random.chance(0.5) ? 'lost disk' : 'restart');
+  }
+
+  private async resume(node: number): Promise<void> {
+    this.report.note('pause', `n${node} resumes`);
+    this.reachability.onFault();
+    await this.network.resume(node);
+    this.reachability.update();
+  }
+
+  private async restart(node: number, kind: 'restart' | 'lost disk' | 'restored backup'): Promise<void> {
+    const disk = this.network.logDisks?.diskOf(node);
+    const backup = kind === 'restored backup' ? this.backups.get(node) : undefined;
+    this.report.note(kind, `n${node} restarts${kind === 'restart' ? '' : ` with a ${kind}`}`);
+    if (kind !== 'restart') disk?.replace(backup?.disk ?? new Map());
+    await this.network.restart(node, 'lost');
+    this.onStarted(node, kind === 'restart' && disk !== undefined ? undefined : (backup?.entries ?? []));
+    this.reachability.onFault();
+  }
+
+  private backUp(node: number): void {
+    const disk = this.network.logDisks?.diskOf(node)?.backUp() as DiskBackup;
+    this.report.note('backup', `n${node} is backed up`);
+    this.backups.set(node, { disk, entries: this.oracle.copyEntries(node) });
+  }
+
+  /** Makes the syncs that start within the next second take several seconds. */
+  private stallDisk(node: number): void {
+    const { disk } = this.machineOf(node);
+    const { syncLatency } = disk;
+    if (syncLatency.min === syncLatency.max) return;
+    const ms = MAX_STALL_MS - this.random.below(6_000);
+    this.report.note('stalled disk', `the disk of n${node} stalls for ${formatTime(ms)}`);
+    disk.syncLatency = { min: ms, max: ms };
+    this.network.time.at(this.network.now + 1_000, () => void (disk.syncLatency = syncLatency));
+  }
+
+  private async join(neighbor: number): Promise<void> {
+    if (this.machines.length >= MAX_NODES) return;
+    const { node: scenarioNode } = this.addMachine();
+    this.faults.addNode(scenarioNode.name);
+    const node = await this.network.add(scenarioNode);
+    this.onCreated(node);
+    const isFixed = !this.features.has('self-organization');
+    this.report.note('join', `n${node} joins through n${isFixed ? neighbor : SEED_NODE}`);
+    if (isFixed) await this.network.link(node, neighbor);
+  }
+
+  private togglePartition(): void {
+    const { faults, reachability, report } = this;
+    if (this.partitionId !== undefined) {
+      faults.remove(this.partitionId);
+      this.partitionId = undefined;
+      reachability.side = [];
+      report.note('partition', 'the partition heals');
+    } else {
+      reachability.side = [...this.network.names.keys()].filter(() => this.random.chance(0.4));
+      if (reachability.side.length === 0) return;
+      const names = reachability.side.map((node) => `n${node}`);
+      this.partitionId = faults.add({
+        on: { links: 'across', groups: [names, ['*']] },
+        fault: { kind: 'linkFailure' },
+      });
+      report.note('partition', `a partition separates ${names.join(', ')} from the other nodes`);
+    }
+    reachability.onFault();
+  }
+
+  // The end of a run.
+
+  /** Ends all faults, and reconnects a fixed topology from which nodes have departed. */
+  private async heal(): Promise<void> {
+    const { network } = this;
+    const deadline = network.now + HEAL_TIMEOUT_MS;
+    while (this.reachability.stopping.size > 0 && network.now < deadline) await this.wait(500);
+    this.report.note('healing', 'all faults end');
+    if (this.partitionId !== undefined) this.togglePartition();
+    for (const node of this.listNodes('paused')) await this.resume(node);
+    for (const node of this.listNodes('down')) await this.restart(node, 'restart');
+    const { active } = this.reachability;
+    // An origin that has expired in the meantime must come back with its next message.
+    if (this.features.has('origin expiry')) for (const node of active) this.publish(node, 1);
+    if (this.features.has('self-organization') || active.length === network.names.length) return;
+    for (const [at, node] of active.slice(1).entries())
+      if (!network.areLinked(active[at] as number, node)) await network.link(active[at] as number, node);
+  }
+
+  private async checkConvergence(): Promise<void> {
+    const { network, oracle, report } = this;
+    const healedAt = network.now;
+    const hasConverged = (): boolean =>
+      this.pendingCalls === 0 && oracle.listUndelivered(healedAt).length === 0 && this.listWrongViews().length === 0;
+    do await this.wait(2_000);
+    while (network.now < healedAt + HEAL_TIMEOUT_MS && !hasConverged());
+    if (this.pendingCalls > 0) report.fail('progress', `${this.pendingCalls} publications or stops never returned`);
+    for (const problem of this.listWrongViews()) report.fail('membership', problem);
+    oracle.finish(healedAt);
+  }
+
+  /** Describes the survivors whose live members are not exactly the survivors. */
+  private listWrongViews(): readonly string[] {
+    const cores = this.reachability.active.map((node) => this.network.node(node));
+    return cores.flatMap(({ name: observer, membership: view }) => {
+      if (view === undefined) return [];
+      const missing = cores.find(({ name, origin }) => {
+        const member = view.find(name);
+        return member?.state !== 'alive' || member.epoch !== epochOf(origin);
+      });
+      if (missing !== undefined) return `${observer} does not list ${missing.name} as alive`;
+      const count = view.count('alive');
+      return count === cores.length ? [] : `${observer} lists ${count} live members instead of ${cores.length}`;
+    });
+  }
+
+  // Helpers.
+
+  private track(call: Promise<void>): void {
+    this.pendingCalls++;
+    void call
+      .catch((error: unknown) => this.report.fail('progress', `a call threw ${String(error)}`))
+      .finally(() => this.pendingCalls--);
+  }
+
+  private mustReturn(node: number): boolean {
+    return node === SEED_NODE && this.features.has('self-organization');
+  }
+
+  private addMachine(): Machine {
+    const machine = this.features.drawMachine(this.machines.length);
+    this.machines.push(machine);
+    return machine;
+  }
+
+  private machineOf(node: number): Machine {
+    return this.machines[node] as Machine;
+  }
+
+  private listNodes(...states: readonly NodeState[]): readonly number[] {
+    const { network, reachability } = this;
+    return [...network.names.keys()].filter(
+      (node) => states.includes(network.state(node)) && !reachability.stopping.has(node),
+    );
+  }
+}
+
+/** Runs one simulation. The same seed reproduces the same run. */
+export function simulateSwarm(seed: number): Promise<SwarmResult> {
+  return new Swarm(seed).run();
+}

@@ -1,0 +1,48 @@
+// The swarm simulation of a cluster. "The swarm simulation" in CONTRIBUTING.md explains how to run and debug it.
+
+import { describe, expect, test } from 'vitest';
+import { replayHint, seeds } from '../support/seeds.js';
+import { FEATURE_NAMES } from './cluster/features.js';
+import { EVENT_KINDS } from './cluster/report.js';
+import { type SwarmResult, simulateSwarm } from './cluster/swarm.js';
+
+const SAMPLE_SIZE = 20;
+const SEEDS = seeds(SAMPLE_SIZE);
+/** A seed that draws encryption. */
+const ENCRYPTED_SEED = 8;
+/** Number of failed seeds whose timelines are printed. */
+const MAX_TIMELINES = 3;
+
+function formatCounterexample(seed: number, { features, report }: SwarmResult, hasTimeline: boolean): string {
+  return [
+    `seed ${seed} with ${[...features].join(', ')}`,
+    ...Array.from(report.violations.values(), (violation) => `  ${violation}`),
+    ...(hasTimeline ? report.timeline : []),
+    `  ${replayHint(seed)}`,
+  ].join('\n');
+}
+
+describe('a cluster with a random subset of all features and faults', () => {
+  test('keeps its delivery guarantees, reports no healthy member as failed, and converges', async () => {
+    const counterexamples: string[] = [];
+    const exercised = new Set<string>();
+    for (const seed of SEEDS) {
+      const result = await simulateSwarm(seed).catch((cause: unknown) => {
+        throw new Error(`seed ${seed} threw an error; ${replayHint(seed)}`, { cause });
+      });
+      for (const name of [...result.features, ...result.report.kinds]) exercised.add(name);
+      if (result.report.violations.size > 0)
+        counterexamples.push(formatCounterexample(seed, result, counterexamples.length < MAX_TIMELINES));
+    }
+    if (counterexamples.length > 0)
+      expect.fail(`${counterexamples.length} of ${SEEDS.length} seeds failed\n\n${counterexamples.join('\n\n')}`);
+    if (SEEDS.length >= SAMPLE_SIZE)
+      expect([...FEATURE_NAMES, ...EVENT_KINDS].filter((name) => !exercised.has(name))).toEqual([]);
+  });
+
+  test('sends the same encrypted datagrams for the same seed', async () => {
+    const [first, second] = [await simulateSwarm(ENCRYPTED_SEED), await simulateSwarm(ENCRYPTED_SEED)];
+    expect(first.features).toContain('encryption');
+    expect([second.digest, second.report.timeline]).toEqual([first.digest, first.report.timeline]);
+  });
+});
