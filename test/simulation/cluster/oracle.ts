@@ -35,7 +35,7 @@ interface Message extends CheckedMessage {
   readonly receivedAt: Map<number, number>;
   isAcknowledged: boolean;
   /** The node whose graceful stop discarded the last copy without reporting it. */
-  droppedBy?: number;
+  droppedBy?: number | undefined;
 }
 
 /** One entry of a log. An entry has either a message or a gap. */
@@ -163,6 +163,8 @@ export class Oracle {
     const isSame = known?.epoch === received.epoch && known.id === id && known.text === received.text;
     const message: Message = isSame ? known : { ...received, ...first };
     if (known === undefined) this.messages.set(label, message);
+    // A message can still be in transit, or on the disk, when its node has stopped.
+    message.droppedBy = undefined;
     if (!message.receivedAt.has(node)) message.receivedAt.set(node, now);
     if (this.features.has('disks')) log.onDisk.add(label);
     log.entries.push({ message, at: now, isOwn });
@@ -217,7 +219,7 @@ export class Oracle {
         ({ message, at }) => covers(gap, message) && at <= now - MIN_REACHABLE_MS,
       );
       if (retained === undefined) continue;
-      const problem = `n${node} skipped ${describe(retained.message)} at ${formatTime(now)}, although n${source} retained it`;
+      const problem = `n${node} skipped ${describe(retained.message)}, although n${source} retained it at ${formatTime(now)}`;
       if (retained.isInMemory) return this.report.fail('needless gap', problem);
       // Retention may already have removed the message, although the disk has not deleted its file yet.
       const { live } = this.logOf(source);

@@ -27,6 +27,8 @@ const HEAL_TIMEOUT_MS = 180_000;
 const MAX_NODES = 7;
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
+/** Number of concurrent calls with which a burst is published. */
+const MAX_CLIENTS = 16;
 /** The node through which the members of a self-organizing cluster join. It may crash, but never leaves for good. */
 const SEED_NODE = 0;
 
@@ -53,7 +55,7 @@ class Swarm {
   private readonly hash = createHash('sha1');
   private partitionId: string | undefined;
   private publishedCount = 0;
-  /** Number of publications and stops that have not returned yet. */
+  /** Number of clients and stops that have not returned yet. */
   private pendingCalls = 0;
   private encryptedBytes = 0;
 
@@ -192,17 +194,16 @@ class Swarm {
       createPayload(++this.publishedCount, this.features.drawMessageBytes()),
     );
     report.note('publication', `n${node} publishes ${count} messages with ${texts.join('').length} bytes`);
-    for (const text of texts)
-      this.track(
-        network.publish(node, text).then(
-          (id) => this.oracle.onAcknowledged(origin, id, text),
-          (error: unknown) => {
-            // A node may refuse a message, for example because it is stopping or its backlog is full.
-            if (!(error instanceof PeersterError)) throw error;
-          },
-        ),
-      );
-    this.oracle.poll();
+    const queue = texts.values();
+    const runClient = async (): Promise<void> => {
+      try {
+        for (const text of queue) this.oracle.onAcknowledged(origin, await network.publish(node, text), text);
+      } catch (error) {
+        // A client gives up if the node refuses a message, for example because the node has crashed or is stopping.
+        if (!(error instanceof PeersterError)) throw error;
+      }
+    };
+    for (let clients = Math.min(count, MAX_CLIENTS); clients > 0; clients--) this.track(runClient());
   }
 
   private publishBurst(node: number): void {
