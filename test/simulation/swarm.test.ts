@@ -34,10 +34,9 @@ describe('a cluster with a random subset of all features and faults', () => {
       if (result.report.violations.size > 0)
         counterexamples.push(formatCounterexample(seed, result, counterexamples.length < MAX_TIMELINES));
     }
-    if (counterexamples.length > 0)
-      expect.fail(`${counterexamples.length} of ${SEEDS.length} seeds failed\n\n${counterexamples.join('\n\n')}`);
-    if (SEEDS.length >= SAMPLE_SIZE)
-      expect([...FEATURE_NAMES, ...EVENT_KINDS].filter((name) => !exercised.has(name))).toEqual([]);
+    expect(counterexamples.length, `${counterexamples.join('\n\n')}\n\nnumber of failed seeds`).toBe(0);
+    const required = SEEDS.length >= SAMPLE_SIZE ? [...FEATURE_NAMES, ...EVENT_KINDS] : [];
+    expect(required.filter((name) => !exercised.has(name))).toEqual([]);
   });
 
   test('sends the same encrypted datagrams for the same seed', async () => {
