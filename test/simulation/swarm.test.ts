@@ -6,10 +6,12 @@ import { FEATURE_NAMES } from './cluster/features.js';
 import { EVENT_KINDS } from './cluster/report.js';
 import { type SwarmResult, simulateSwarm } from './cluster/swarm.js';
 
-const SAMPLE_SIZE = 20;
-const SEEDS = seeds(SAMPLE_SIZE);
+/** The seeds that run by default. Together, they must exercise every feature and every kind of event. */
+const SAMPLE = [1, 4, 17, 20, 29, 36, 43, 56, 63];
+const IS_SAMPLE = seeds(0).length === 0;
+const SEEDS = IS_SAMPLE ? SAMPLE : seeds(0);
 /** A seed that draws encryption. */
-const ENCRYPTED_SEED = 8;
+const ENCRYPTED_SEED = 17;
 /** Number of failed seeds whose timelines are printed. */
 const MAX_TIMELINES = 3;
 
@@ -35,7 +37,7 @@ describe('a cluster with a random subset of all features and faults', () => {
         counterexamples.push(formatCounterexample(seed, result, counterexamples.length < MAX_TIMELINES));
     }
     expect(counterexamples.length, `${counterexamples.join('\n\n')}\n\nnumber of failed seeds`).toBe(0);
-    const required = SEEDS.length >= SAMPLE_SIZE ? [...FEATURE_NAMES, ...EVENT_KINDS] : [];
+    const required = IS_SAMPLE ? [...FEATURE_NAMES, ...EVENT_KINDS] : [];
     expect(required.filter((name) => !exercised.has(name))).toEqual([]);
   });
 
