@@ -1400,7 +1400,11 @@ type Node struct {
 	// counters, and ages from the node's other timestamps.
 	CurrentTime *timestamppb.Timestamp `protobuf:"bytes,24,opt,name=current_time,json=currentTime,proto3" json:"current_time,omitempty"`
 	// The offset of the newest message in the log, or 0 if the node has not accepted any message.
-	NewestOffset  uint64 `protobuf:"varint,25,opt,name=newest_offset,json=newestOffset,proto3" json:"newest_offset,omitempty"`
+	NewestOffset uint64 `protobuf:"varint,25,opt,name=newest_offset,json=newestOffset,proto3" json:"newest_offset,omitempty"`
+	// The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have.
+	BacklogCount uint32 `protobuf:"varint,26,opt,name=backlog_count,json=backlogCount,proto3" json:"backlog_count,omitempty"`
+	// True while SendMessage and BatchSendMessages wait because the backlog has reached its limit.
+	BacklogFull   bool `protobuf:"varint,27,opt,name=backlog_full,json=backlogFull,proto3" json:"backlog_full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1559,6 +1563,20 @@ func (x *Node) GetNewestOffset() uint64 {
 		return x.NewestOffset
 	}
 	return 0
+}
+
+func (x *Node) GetBacklogCount() uint32 {
+	if x != nil {
+		return x.BacklogCount
+	}
+	return 0
+}
+
+func (x *Node) GetBacklogFull() bool {
+	if x != nil {
+		return x.BacklogFull
+	}
+	return false
 }
 
 // A summary of a node's view of its cluster. The member counts include the node itself.
@@ -1771,7 +1789,9 @@ type NodeStorage struct {
 	// met.
 	SyncMode SyncMode `protobuf:"varint,2,opt,name=sync_mode,json=syncMode,proto3,enum=peerster.v1.SyncMode" json:"sync_mode,omitempty"`
 	// True while the disk is full. The node accepts no messages until space becomes available.
-	Full          bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
+	Full bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
+	// True while a write has been pending for more than 5 seconds. Clients see no new messages until it completes.
+	Stalled       bool `protobuf:"varint,4,opt,name=stalled,proto3" json:"stalled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1827,6 +1847,13 @@ func (x *NodeStorage) GetFull() bool {
 	return false
 }
 
+func (x *NodeStorage) GetStalled() bool {
+	if x != nil {
+		return x.Stalled
+	}
+	return false
+}
+
 // Request message for NodeService.SendMessage.
 type SendMessageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1844,9 +1871,11 @@ type SendMessageRequest struct {
 	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
 	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
 	// memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
-	// rumors.
+	// rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
+	// `maxNeighbors` + 1 (8 by default), however large the cluster is.
 	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+	// Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
+	// replicas. If unset, the call waits until its deadline.
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
 	// `destination`.
@@ -2028,7 +2057,8 @@ type BatchSendMessagesRequest struct {
 	// Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
 	// and its direct peers. If 0 or 1, the call does not wait for peers.
 	MinReplicas uint32 `protobuf:"varint,3,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline.
+	// Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
+	// replicas. If unset, the call waits until its deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,4,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6318,7 +6348,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eGetNodeRequest\"N\n" +
 	"\x0fGetNodeResponse\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xf6\x05\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xbe\x06\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -6342,7 +6372,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"membership\x12\x1c\n" +
 	"\tencrypted\x18\x17 \x01(\bR\tencrypted\x12=\n" +
 	"\fcurrent_time\x18\x18 \x01(\v2\x1a.google.protobuf.TimestampR\vcurrentTime\x12#\n" +
-	"\rnewest_offset\x18\x19 \x01(\x04R\fnewestOffsetJ\x04\b\r\x10\x0eR\asigning\"\xac\x02\n" +
+	"\rnewest_offset\x18\x19 \x01(\x04R\fnewestOffset\x12#\n" +
+	"\rbacklog_count\x18\x1a \x01(\rR\fbacklogCount\x12!\n" +
+	"\fbacklog_full\x18\x1b \x01(\bR\vbacklogFullJ\x04\b\r\x10\x0eR\asigning\"\xac\x02\n" +
 	"\x11MembershipSummary\x12\x16\n" +
 	"\x06joined\x18\x01 \x01(\bR\x06joined\x12\x1f\n" +
 	"\valive_count\x18\x02 \x01(\rR\n" +
@@ -6365,11 +6397,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bduration\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x14\n" +
 	"\x05cause\x18\a \x01(\tR\x05cause\x12 \n" +
 	"\vdescription\x18\b \x01(\tR\vdescriptionB\b\n" +
-	"\x06_epoch\"|\n" +
+	"\x06_epoch\"\x96\x01\n" +
 	"\vNodeStorage\x12%\n" +
 	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
 	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\x12\x12\n" +
-	"\x04full\x18\x03 \x01(\bR\x04full\"\xf9\x01\n" +
+	"\x04full\x18\x03 \x01(\bR\x04full\x12\x18\n" +
+	"\astalled\x18\x04 \x01(\bR\astalled\"\xf9\x01\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +

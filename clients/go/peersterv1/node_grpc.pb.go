@@ -94,6 +94,10 @@ type NodeServiceClient interface {
 	// until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
 	// waits until that many nodes have the message.
 	//
+	// A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+	// of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+	// `timeout` and without a deadline, this wait has no time limit.
+	//
 	// If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
 	// the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
@@ -110,8 +114,13 @@ type NodeServiceClient interface {
 	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
 	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+	//     error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+	//   - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+	//     the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+	//   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+	//     published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
 	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
 	//     `replicaCount`, `id`.
@@ -119,9 +128,9 @@ type NodeServiceClient interface {
 	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
 	// than SendMessage. To send a private message, use SendMessage.
 	//
-	// The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
-	// does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
-	// peers can lose part of a large batch.
+	// The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
+	// as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
+	// retransmitted, so peers can lose part of a large batch.
 	//
 	// Errors:
 	//
@@ -132,9 +141,14 @@ type NodeServiceClient interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
 	//     long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
 	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+	//     error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+	//   - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+	//     the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
 	//     that would have no ID.
+	//   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+	//     published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
 	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
 	//     `replicaCount`, and `id`, the ID of the last message.
@@ -361,8 +375,14 @@ type NodeServiceClient interface {
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error)
 	// Shuts down the node gracefully, as if it had received SIGTERM.
 	//
-	// The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
-	// `admin` scope.
+	// The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
+	// the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
+	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+	//
+	// Errors:
+	//
+	//   - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
+	//     or was never reached. Metadata: `remainingMessages`.
 	Shutdown(ctx context.Context, in *ShutdownRequest, opts ...grpc.CallOption) (*ShutdownResponse, error)
 }
 
@@ -706,6 +726,10 @@ type NodeServiceServer interface {
 	// until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
 	// waits until that many nodes have the message.
 	//
+	// A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
+	// of its reachable peers. Any message waits in the same way while too much data is waiting for the disk. Without
+	// `timeout` and without a deadline, this wait has no time limit.
+	//
 	// If the node has no route for a private message, the call first discovers one, which takes up to 2.5 seconds with
 	// the default settings. The call does not wait for delivery. The node retransmits the message, but it can be lost.
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
@@ -722,8 +746,13 @@ type NodeServiceServer interface {
 	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
 	//   - NOT_FOUND (NO_ROUTE): The node has no route to the destination, or the destination is a member that has failed
 	//     or left. Metadata: `destination` and, for a member, `memberState` (`alive`, `failed` or `left`).
-	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+	//     error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+	//   - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+	//     the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+	//   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+	//     published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
 	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
 	//     `replicaCount`, `id`.
@@ -731,9 +760,9 @@ type NodeServiceServer interface {
 	// Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
 	// than SendMessage. To send a private message, use SendMessage.
 	//
-	// The node accepts either all messages or none. The call waits for storage and for `min_replicas` as SendMessage
-	// does, and the messages share one disk sync. In simple mode, messages have no IDs and are not retransmitted, so
-	// peers can lose part of a large batch.
+	// The node accepts either all messages or none. The call waits for the backlog, for storage and for `min_replicas`
+	// as SendMessage does, and the messages share one disk sync. In simple mode, messages have no IDs and are not
+	// retransmitted, so peers can lose part of a large batch.
 	//
 	// Errors:
 	//
@@ -744,9 +773,14 @@ type NodeServiceServer interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): The batch is empty or has more than 1,000 messages, the request ID is too
 	//     long, the topic is invalid, both `texts` and `data` are set, or `min_replicas` is greater than 1 in simple mode.
 	//   - FAILED_PRECONDITION (INVALID_STATE): `topic` or `data` is set, but the node is not in a cluster.
-	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+	//   - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. In a cluster, this
+	//     error means that the count exceeds what the `maxNeighbors` setting allows. Metadata: `peerCount`.
+	//   - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
+	//     the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
 	//   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
 	//     that would have no ID.
+	//   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
+	//     published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
 	//   - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
 	//     still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
 	//     `replicaCount`, and `id`, the ID of the last message.
@@ -973,8 +1007,14 @@ type NodeServiceServer interface {
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[WatchEventsResponse]) error
 	// Shuts down the node gracefully, as if it had received SIGTERM.
 	//
-	// The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
-	// `admin` scope.
+	// The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
+	// the handover has ended, which takes at most the `drainTimeout` setting. The node then stops, even if the call has
+	// failed or was canceled, and open streams end with UNAVAILABLE. This method requires the `admin` scope.
+	//
+	// Errors:
+	//
+	//   - DATA_LOSS (HANDOVER_FAILED): Messages remain that are not on disk, and the node's cluster has other live members
+	//     or was never reached. Metadata: `remainingMessages`.
 	Shutdown(context.Context, *ShutdownRequest) (*ShutdownResponse, error)
 	mustEmbedUnimplementedNodeServiceServer()
 }

@@ -107,13 +107,16 @@ export class Broadcast {
   receiveCheckpoint(packet: Checkpoint, from: Peer): DropReason | void {
     const { peers, rumors, settings } = this.parts;
     if (!settings.extensions) return 'unknown-kind';
-    if (packet.kind === 'checkpointReport') return this.dissemination?.delivery.onCheckpointReport(packet, from);
+    if (packet.kind === 'checkpointReport') {
+      for (const { origin, nextId } of packet.entries) this.progressTracker?.record(from, origin, nextId);
+      return this.dissemination?.delivery.onCheckpointReport(packet, from);
+    }
     peers.addCapability(from, Capability.bundles | Capability.streams);
     if (peers.isUnvalidated(from)) {
       challengeIfUnvalidated(this.parts, from);
       return 'unsolicited';
     }
-    const isDiskReady = rumors.log.durable?.isBacklogFull !== true;
+    const isDiskReady = !rumors.log.isWriteBufferFull;
     this.delivery.onCheckpoint(packet, from, (origin) => isDiskReady && !this.isDeciding(origin, from));
   }
 

@@ -782,6 +782,8 @@ class Node(google.protobuf.message.Message):
     ENCRYPTED_FIELD_NUMBER: builtins.int
     CURRENT_TIME_FIELD_NUMBER: builtins.int
     NEWEST_OFFSET_FIELD_NUMBER: builtins.int
+    BACKLOG_COUNT_FIELD_NUMBER: builtins.int
+    BACKLOG_FULL_FIELD_NUMBER: builtins.int
     name: builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
     incarnation: builtins.str
@@ -812,6 +814,10 @@ class Node(google.protobuf.message.Message):
     """True if the node encrypts and authenticates its gossip traffic with a cluster key."""
     newest_offset: builtins.int
     """The offset of the newest message in the log, or 0 if the node has not accepted any message."""
+    backlog_count: builtins.int
+    """The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have."""
+    backlog_full: builtins.bool
+    """True while SendMessage and BatchSendMessages wait because the backlog has reached its limit."""
     @property
     def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Setting]:
         """The effective values of all protocol settings."""
@@ -865,9 +871,11 @@ class Node(google.protobuf.message.Message):
         encrypted: builtins.bool = ...,
         current_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         newest_offset: builtins.int = ...,
+        backlog_count: builtins.int = ...,
+        backlog_full: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["cluster", b"cluster", "counters", b"counters", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 
@@ -988,6 +996,7 @@ class NodeStorage(google.protobuf.message.Message):
     DATA_DIRECTORY_FIELD_NUMBER: builtins.int
     SYNC_MODE_FIELD_NUMBER: builtins.int
     FULL_FIELD_NUMBER: builtins.int
+    STALLED_FIELD_NUMBER: builtins.int
     data_directory: builtins.str
     """The path of the node's data directory."""
     sync_mode: global___SyncMode.ValueType
@@ -996,14 +1005,17 @@ class NodeStorage(google.protobuf.message.Message):
     """
     full: builtins.bool
     """True while the disk is full. The node accepts no messages until space becomes available."""
+    stalled: builtins.bool
+    """True while a write has been pending for more than 5 seconds. Clients see no new messages until it completes."""
     def __init__(
         self,
         *,
         data_directory: builtins.str = ...,
         sync_mode: global___SyncMode.ValueType = ...,
         full: builtins.bool = ...,
+        stalled: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "full", b"full", "sync_mode", b"sync_mode"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "full", b"full", "stalled", b"stalled", "sync_mode", b"sync_mode"]) -> None: ...
 
 global___NodeStorage = NodeStorage
 
@@ -1038,7 +1050,8 @@ class SendMessageRequest(google.protobuf.message.Message):
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
     node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
     memory if it has no data directory. If 0 or 1, the call does not wait for peers. Larger values are valid only for
-    rumors.
+    rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
+    `maxNeighbors` + 1 (8 by default), however large the cluster is.
     """
     data: builtins.bytes
     """The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
@@ -1051,7 +1064,9 @@ class SendMessageRequest(google.protobuf.message.Message):
     """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline."""
+        """Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
+        replicas. If unset, the call waits until its deadline.
+        """
 
     def __init__(
         self,
@@ -1137,7 +1152,9 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
 
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline."""
+        """Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
+        replicas. If unset, the call waits until its deadline.
+        """
 
     def __init__(
         self,
