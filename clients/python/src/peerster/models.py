@@ -304,11 +304,13 @@ class Storage:
         data_directory: Directory that contains the log.
         sync_mode: When the node considers a message stored.
         full: True while the disk is full.
+        stalled: True while a write has been pending for more than 5 seconds.
     """
 
     data_directory: str
     sync_mode: SyncMode
     full: bool
+    stalled: bool
 
 
 @dataclass(frozen=True)
@@ -359,6 +361,8 @@ class NodeInfo:
         encrypted: True if the node encrypts its gossip traffic with a cluster key.
         current_time: Current time on the node's clock, which is virtual in an emulated network.
         newest_offset: Offset of the newest message in the log, or 0 if there is none.
+        backlog_count: Number of the node's own messages that no reachable peer is known to have.
+        backlog_full: True while publishing waits because the backlog has reached its limit.
     """
 
     name: str
@@ -379,6 +383,8 @@ class NodeInfo:
     encrypted: bool
     current_time: datetime | None
     newest_offset: int
+    backlog_count: int
+    backlog_full: bool
 
 
 @dataclass(frozen=True)
