@@ -87,17 +87,17 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'own rumors are sent once and never again',
     'delivery/delivery.ts',
-    'session.enqueue(origin, false);',
-    'if (origin.introducedBy === undefined && shouldMutate()) return;\n    session.enqueue(origin, false);',
+    'session.nextIds[origin.slot] = from;',
+    'if (origin.introducedBy === undefined && shouldMutate()) return;\n    session.nextIds[origin.slot] = from;',
   ),
   coreMutant(
     'rumors older than two seconds are not sent again',
     'delivery/delivery.ts',
-    'session.enqueue(origin, false);',
+    'session.nextIds[origin.slot] = from;',
     `const lacked = origin.get(from);
     const entry = lacked && this.parts.rumors.recentEntry(lacked);
     if (entry !== undefined && entry.at < this.parts.context.now - 2_000 && shouldMutate()) return;
-    session.enqueue(origin, false);`,
+    session.nextIds[origin.slot] = from;`,
   ),
   coreMutant(
     'a neighbor is ignored after a long absence',
