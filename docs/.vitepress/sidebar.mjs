@@ -37,7 +37,7 @@ const SECTIONS = {
     `api cli settings network-file grading-file python-client go-client typescript-client
     protocol stdio-protocol vectors units glossary`,
   ),
-  Studies: inDirectory('studies', 'benchmarks serf engine-agreement theory dissemination protocols'),
+  Studies: inDirectory('studies', 'benchmarks congestion serf engine-agreement theory dissemination protocols'),
   // The decision records follow the order of their index page.
   Design: ['design/README.md', ...linksIn('design/README.md').map((name) => `design/${name}`)],
 };
