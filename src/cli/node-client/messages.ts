@@ -40,6 +40,7 @@ import {
   withNodeConnection,
 } from './node-client-parser.js';
 import { sendLines } from './send-lines.js';
+import { withSendProgress } from './send-progress.js';
 
 const LIST_EXAMPLES = [
   'peerster messages',
@@ -167,6 +168,9 @@ interface SendFlags extends NodeClientFlags {
   readonly file?: string;
 }
 
+const SEND_DESCRIPTION =
+  "Publishes a message as a rumor, or sends a private message to one node. If the node's peers or its disk cannot keep up, the command waits and shows the cause on standard error.";
+
 const SEND_EXAMPLES = [
   'peerster send "hello"',
   'peerster send --to bob "only for you"',
@@ -181,7 +185,7 @@ const SEND_EXAMPLES = [
 
 /** The `peerster send TEXT` command. */
 export const sendCommand = commanderCommand((io) =>
-  nodeClientParser('send', 'Publishes a message as a rumor, or sends a private message to one node.', SEND_EXAMPLES)
+  nodeClientParser('send', SEND_DESCRIPTION, SEND_EXAMPLES)
     .argument('<text...>', 'message text, or - for standard input')
     .option(...JSON_OPTION)
     .addOption(
@@ -259,7 +263,7 @@ async function sendMessage(payload: string | Uint8Array, flags: SendFlags, io: I
   const sent = (node: Node) =>
     node.send(payload, { to: flags.to, topic: flags.topic, requestId, minReplicas: flags.minReplicas });
   const response = await withNodeConnection(flags, (node) =>
-    sent(node).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
+    withSendProgress(sent(node), node, flags, io).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
   );
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, response));
   else if (flags.to)
