@@ -103,10 +103,13 @@ Exit status: 0 success, 1 failure, 2 usage error.
 /** Subcommands of `peerster network` that users are likely to type without `network`. */
 const NETWORK_SUBCOMMANDS = ['up', 'serve', 'partition', 'heal', 'crash', 'restart'];
 
+/** Commands that users are likely to try in order to stop a node. */
+const STOP_COMMANDS = ['leave', 'stop', 'shutdown', 'drain'];
+
 /** Formats the error line for an unknown command, suggesting a similar command name if there is one. */
 export function formatUnknownCommand(name: string): string {
-  if (name === 'leave')
-    return 'peerster: unknown command "leave"; a node leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n';
+  if (STOP_COMMANDS.includes(name))
+    return `peerster: unknown command "${name}"; a node hands over its messages and leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n`;
   if (name === 'keys') return `peerster: unknown command "keys"; ${SIGNATURES_REMOVED}\n`;
   const names = COMMANDS.map(([command]) => command);
   const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);

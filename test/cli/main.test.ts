@@ -46,7 +46,7 @@ describe('peerster', () => {
     ['partition', 'peerster: unknown command "partition"; did you mean "network partition"?\n'],
     [
       'leave',
-      'peerster: unknown command "leave"; a node leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n',
+      'peerster: unknown command "leave"; a node hands over its messages and leaves its cluster when you stop it with SIGTERM, Ctrl-C or "peerster call Shutdown"\n',
     ],
     ['constructor', 'peerster: unknown command "constructor"; run "peerster help" for a list of commands\n'],
   ])('peerster reports the unknown command %s in one line and exits with status 2', async (word, line) => {

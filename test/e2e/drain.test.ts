@@ -4,6 +4,8 @@ import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { startNode } from '../../clients/typescript/src/testing/index.js';
 import { EmbeddedNode } from '../../src/api/embedded-node.js';
+import { main } from '../../src/cli/main.js';
+import { FakeIo } from '../cli/fake-io.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -36,6 +38,9 @@ test('on SIGTERM, a node refuses messages, logs its progress and exits once a ne
   member.child.kill('SIGTERM');
   await member.until(({ stderr }) => /handing over messages.*remaining=1/.test(stderr));
   await expect(client.sendMessage({ text: 'late' })).rejects.toThrow('UNAVAILABLE: the node is stopping');
+  const io = new FakeIo();
+  expect(await main(['send', 'late', '--address', member.info.uiAddress], io)).toBe(1);
+  expect(io.stderr).toBe('peerster send: the node is stopping and accepts no more messages\n');
   seed.child.kill('SIGCONT');
   expect(await member.exited).toBe(0);
   expect(member.stderr).not.toContain('stopped with');

@@ -81,7 +81,8 @@ export function terminalWatchOptions(
 
 function describeFailure(error: PeersterError, { address, node }: ConnectionFlags): string {
   const { code, message, metadata } = error;
-  const isNodeDown = code === Status.UNAVAILABLE && node === undefined && error.reason !== 'REPLICAS_UNAVAILABLE';
+  // An error with a reason comes from a server that is still running, for example from a node that is draining.
+  const isNodeDown = code === Status.UNAVAILABLE && node === undefined && error.reason === '';
   if (!isUnreachable(error) && !isNodeDown) return (metadata['commandLine'] ?? message) || Status[code];
   const [target, command] =
     node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
