@@ -96,6 +96,16 @@ groups:
           description: >-
             The node stays behind a peer without progress. Run "peerster status" to see the origins and the peers.
 
+      - alert: PeersterBacklogFull
+        expr: avg_over_time(peerster_backlog_full[5m]) > 0.5
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Publishers on {{ $labels.instance }} are waiting most of the time"
+          description: >-
+            The node publishes faster than any of its peers receives. Publish more slowly, or check the peers and the
+            network.
+
       - alert: PeersterApiErrors
         expr: sum by (instance, grpc_method) (rate(grpc_server_handled_total{grpc_code=~"INTERNAL|UNKNOWN|DATA_LOSS"}[5m])) > 0
         for: 5m

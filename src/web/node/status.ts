@@ -134,7 +134,7 @@ const MISMATCHES = [
  * @param nameOf Returns the name of the peer at an address.
  */
 export function findWarnings(status: NodeStatus, nameOf: (address: string) => string): Warning[] {
-  const { storage, membership, stalls } = status.info;
+  const { storage, membership, stalls, backlogFull, backlogCount } = status.info;
   const warnings: Warning[] = [];
   if (storage?.full === true)
     warnings.push({
@@ -163,6 +163,13 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
         title,
         advice: `This node drops packets because their sender ${advice} The log has the sender's address.`,
       });
+  if (backlogFull)
+    warnings.push({
+      tone: 'warn',
+      title: 'The backlog is full.',
+      advice: `No reachable peer has this node's last ${formatCount(backlogCount, 'message')}, so publishers wait until a peer catches up. Publish more slowly, or check the peers and the network.`,
+      tab: 'peers',
+    });
   const [stall] = stalls;
   if (stall !== undefined) {
     const others = stalls.length > 1 ? ` Also stalled: ${formatCount(stalls.length - 1, 'other origin')}.` : '';

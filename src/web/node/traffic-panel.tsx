@@ -25,6 +25,9 @@ export function TrafficCard({ status: { samples, info } }: { readonly status: No
       <RateChart label="Messages" counter="messages" samples={samples} span={span} />
       <RateChart label="Packets received" counter="packetsIn" samples={samples} span={span} />
       <RateChart label="Packets sent" counter="packetsOut" samples={samples} span={span} />
+      {info.backlogCount > 0 && (
+        <p class="node-note">{`Backlog: ${formatCount(info.backlogCount, 'message')} that no reachable peer has`}</p>
+      )}
       {isVirtual && samples.length < 2 && <p class="node-note">Rates appear while the network's clock is running.</p>}
     </Card>
   );

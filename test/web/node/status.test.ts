@@ -36,6 +36,8 @@ test("rates use the node's clock, skip paused time and start again after a resta
 test.each<[Fields, string[]]>([
   [{ storage: { full: false }, membership: { joined: true } }, []],
   [{ storage: { stalled: true } }, ['The disk has stalled.']],
+  [{ backlogCount: 3 }, []],
+  [{ backlogCount: 300, backlogFull: true }, ['The backlog is full.']],
   [{ storage: { full: true } }, ['The disk is full.']],
   [{ membership: { joined: false } }, ['This node has not reached a seed.']],
   [{ stalls: [{ origin: 'n1', peer: 'a:1' }] }, ['Stuck behind peer at a:1.']],
