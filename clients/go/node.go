@@ -143,6 +143,8 @@ func (n *Node) OutgoingContext(ctx context.Context) context.Context {
 
 // Close closes the connection and, if [StartNode] started the node, stops the process. Close has no effect on a network
 // node, which shares the network's connection. It is safe to call Close more than once.
+//
+// The process stops without handing over its messages. For a graceful stop, call [Node.Shutdown] first.
 func (n *Node) Close() error {
 	if n.network != nil {
 		return nil
@@ -185,7 +187,8 @@ func (n *Node) Info(ctx context.Context) (*pb.Node, error) {
 // Send publishes text (1 to 8,192 bytes of UTF-8) as a rumor. It returns when this node has accepted the message. Pass
 // the response to [Node.AwaitMessage] to wait for delivery at another node.
 //
-// Send fails with reason INVALID_TEXT or TEXT_TOO_LONG if the text is invalid.
+// Send fails with reason INVALID_TEXT or TEXT_TOO_LONG if the text is invalid. Like every method that publishes, it is
+// subject to backpressure and can fail with reason BACKLOG_FULL; see [Node.SendMessage].
 func (n *Node) Send(ctx context.Context, text string) (*pb.SendMessageResponse, error) {
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text})
 }
@@ -218,8 +221,9 @@ func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.S
 // Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message. In a cluster, the call
 // waits for missing peers, and fails with REPLICAS_UNAVAILABLE, which is safe to retry, if they do not appear in time.
 //
-// The call waits while the node's backlog is full. If Timeout or the deadline of ctx comes first, it publishes nothing
-// and fails with reason BACKLOG_FULL. Retry after Metadata["retryAfterSeconds"].
+// The call waits while the node's peers or its disk cannot keep up (backpressure). If Timeout or the deadline of ctx
+// comes first, it publishes nothing and fails with code ResourceExhausted and reason BACKLOG_FULL. Retry after
+// Metadata["retryAfterSeconds"].
 func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
 	sent, err := n.RPC.SendMessage(n.OutgoingContext(ctx), request)
 	return sent, wrap(err)

@@ -190,8 +190,8 @@ export class Node implements AsyncDisposable {
    * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
    *   also `TOO_FEW_PEERS`, `REPLICAS_UNAVAILABLE` (in a cluster; safe to retry)
    *   or `TIMED_OUT` (see `metadata.replicaCount`). For a topic or bytes, also `INVALID_REQUEST`,
-   *   or `INVALID_STATE` outside a cluster. `BACKLOG_FULL` if the node's peers did not catch up within the timeout;
-   *   nothing was published, so retry after `metadata.retryAfterSeconds`.
+   *   or `INVALID_STATE` outside a cluster. `BACKLOG_FULL` (code RESOURCE_EXHAUSTED) if the node's peers or its disk
+   *   did not catch up within the timeout; nothing was published, so retry after `metadata.retryAfterSeconds`.
    */
   send(
     payload: string | Uint8Array,
