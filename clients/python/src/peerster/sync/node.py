@@ -248,7 +248,8 @@ class Node:
             destination: Recipient of a private message, as a node or a name.
             request_id: Idempotency key. A retry with the same ID and message returns the original result.
             min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
-            timeout: Maximum time to wait for ``min_replicas``, in seconds.
+            timeout: Maximum time to wait while the node's backlog is full, and then for ``min_replicas``, in seconds.
+                Applies only if ``min_replicas`` is greater than 1. Other calls wait for at most 30 seconds.
 
         Returns:
             The origin and ID of the message.
@@ -259,8 +260,9 @@ class Node:
                 neighbors until the timeout, which is safe to retry; TIMED_OUT if replication takes too long, in which
                 case ``metadata["replicaCount"]`` is the number of replicas reached;
                 INVALID_REQUEST for an invalid topic;
-                INVALID_STATE for a topic or bytes outside a cluster; BACKLOG_FULL if the node's peers did not catch up
-                in time, in which case nothing was published and you can retry after ``metadata["retryAfterSeconds"]``.
+                INVALID_STATE for a topic or bytes outside a cluster; BACKLOG_FULL (code RESOURCE_EXHAUSTED) if the
+                node's peers or its disk did not catch up in time, in which case nothing was published and you can
+                retry after ``metadata["retryAfterSeconds"]``.
         """
         request = pb.SendMessageRequest(topic=topic, destination=to.name(destination), request_id=request_id)
         if isinstance(text, str):
@@ -290,7 +292,8 @@ class Node:
             topic: Topic of all messages. See ``send``.
             request_id: Idempotency key. A retry with the same ID and messages returns the original result.
             min_replicas: Number of nodes, including this node, that must store all rumors before the call returns.
-            timeout: Maximum time to wait for ``min_replicas``, in seconds.
+            timeout: Maximum time to wait while the node's backlog is full, and then for ``min_replicas``, in seconds.
+                Applies only if ``min_replicas`` is greater than 1. Other calls wait for at most 30 seconds.
 
         Returns:
             The origin and the range of IDs.
@@ -725,7 +728,7 @@ class Node:
         Raises:
             PeersterError: With reason HANDOVER_FAILED if messages may be lost.
         """
-        self._call(self._rpc.Shutdown, pb.ShutdownRequest())
+        self._call(self._rpc.Shutdown, pb.ShutdownRequest(), timeout=None)  # drainTimeout limits the wait.
 
     def _wait_until_connected(self) -> None:
         """Waits out the channel's reconnect backoff, during which calls fail even though the node is ready."""
