@@ -51,6 +51,8 @@ test('a second signal ends the handover, and the node reports the lost message w
   const { member } = await startBlockedMember();
   member.child.kill('SIGTERM');
   await member.until(({ stderr }) => stderr.includes('handing over messages'));
+  member.child.kill('SIGTERM');
+  // A further signal, which arrives while the member announces its departure, must not suppress the report.
   expect(await member.stop('SIGINT')).toBe(1);
   expect(member.stderr).toContain('stopped with 1 message that no remaining neighbor has confirmed');
   expect(member.stderr.match(/handing over/g)?.length).toBeLessThan(5);

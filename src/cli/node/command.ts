@@ -115,10 +115,18 @@ class NodeRunner {
     this.stopped = whenAborted(stop);
   }
 
-  /** Ends the handover of the node's messages, or prevents a later one. Returns whether a handover was in progress. */
+  /**
+   * Ends the handover of the node's messages, or prevents a later one. Returns whether the process must keep running to
+   * report the outcome of a handover.
+   */
   skipHandover(): boolean {
     this.isHandoverSkipped = true;
-    return this.node?.skipDrain() ?? false;
+    const { node } = this;
+    if (node === undefined) return false;
+    // A failure is reported after the member has announced its departure, which takes at most two seconds.
+    return (
+      node.skipDrain() || (!node.closing.aborted && node.query(({ drainReport }) => drainReport?.isFailure === true))
+    );
   }
 
   async run(): Promise<void> {
