@@ -104,7 +104,7 @@ export class Node {
       this.broadcast.join?.onPeerAdded();
       this.broadcast.antiEntropy?.sendVector(peer);
     };
-    return new Membership(this.parts, connections, options, { peers, capabilities: vector.capabilities, onLinked });
+    return new Membership(this.parts, connections, options, { peers, vector, onLinked });
   }
 
   // The steps that the host drives.
@@ -249,7 +249,8 @@ export class Node {
     return position;
   }
 
-  private checkAccepting(): void {
+  /** Throws CLOSED if the node is draining. */
+  checkAccepting(): void {
     if (this.isDraining) throw new PeersterError('CLOSED', 'the node is stopping and accepts no more messages');
   }
 
@@ -268,12 +269,14 @@ export class Node {
     this.handover?.end();
   }
 
-  /** Accepts messages again after a drain. A testbed calls this method when it restarts a node with its memory. */
+  /**
+   * Accepts messages again after a drain. A testbed calls this method when it restarts a node with its memory. A member
+   * whose drain has ended has left its cluster, and can return only as a new node.
+   */
   cancelDrain(): void {
     if (this.handover === undefined) return;
-    this.handover.end();
+    this.handover.cancel();
     this.handover = undefined;
-    this.parts.vector.setDraining(false);
   }
 
   /** Whether `drain` has been called. */
@@ -459,7 +462,7 @@ export class Node {
 
   /** Number of this node's stored messages that no reachable neighbor is known to have. */
   get backlogCount(): number {
-    return this.progress.countBacklog('own');
+    return this.progress.backlogCount;
   }
 
   /** Whether publishers must wait until a neighbor has received more of the backlog. */

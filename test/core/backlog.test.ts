@@ -1,7 +1,14 @@
 // Tests the record of the neighbors' progress, and the backpressure and retention that depend on it.
 
 import { describe, expect, test } from 'vitest';
-import { ALL_ORIGINS, STANDARD_CAPABILITIES, status, want } from '../../src/core/protocol/packet.js';
+import {
+  ALL_ORIGINS,
+  Capability,
+  historyPacket,
+  STANDARD_CAPABILITIES,
+  status,
+  want,
+} from '../../src/core/protocol/packet.js';
 import { rumorOrRoute } from '../support/messages.js';
 import { NodeHarness, type NodeHarnessOptions, peer, rumorsOf, vector } from './node-harness.js';
 
@@ -47,9 +54,54 @@ describe('ProgressTracker', () => {
       { to: a, packet: { status: { want: [want('Ann', 3)] } } },
     ]);
     harness.receive(a, report(2));
-    expect([progress.countBacklog('all'), progress.countBacklog('own')]).toEqual([1, 0]);
+    expect(harness.wait(100).takePackets('poll')).toHaveLength(1);
+    expect(harness.receive(a, report(3)).wait(100).takePackets('poll')).toEqual([]);
+    harness.receive(a, report(2));
+    expect(harness.node.backlogCount).toBe(0);
     watch.cancel();
     expect(harness.wait(500).takePackets('poll')).toEqual([]);
+  });
+});
+
+describe('a neighbor that has skipped rumors', () => {
+  const WITH_GAPS = STANDARD_CAPABILITIES | Capability.gaps;
+  const report = (nextId: number, bits: number) => status([want('Me', nextId)], ALL_ORIGINS, bits);
+  const offer = (firstId: number, nextId: number) =>
+    historyPacket('offer', [{ origin: 'Me', firstId, nextId, publishedAt: undefined }], WITH_GAPS);
+
+  /** Returns a node with 10 messages. Neighbor `a` has the first two, and `b` reports all of them but has gaps. */
+  function openWithGaps(): NodeHarness {
+    return new NodeHarness({ peers: [a, b], settings: { extensions: 1, maxLogEntries: 20 } })
+      .publish(...texts(10))
+      .receive(a, report(3, STANDARD_CAPABILITIES))
+      .receive(b, report(11, WITH_GAPS));
+  }
+
+  test('is asked for its history, and counts only for the IDs that it offers', () => {
+    const harness = openWithGaps();
+    expect(harness.takePackets('history')).toMatchObject([{ to: b, packet: { history: { kind: 'query' } } }]);
+    expect(harness.node.backlogCount).toBe(8);
+    expect(harness.receive(b, offer(7, 11)).node.backlogCount).toBe(8);
+    expect(harness.receive(a, report(7, STANDARD_CAPABILITIES)).node.backlogCount).toBe(0);
+  });
+
+  test('does not cause the eviction of the messages that it has skipped', () => {
+    const harness = openWithGaps().receive(b, offer(7, 11));
+    harness.receive(a, ...texts(50).map((text, at) => rumorOrRoute('Ann', at + 1, text))).wait(2_000);
+    expect(harness.log).toHaveLength(20);
+    expect(harness.node.backlogCount).toBe(8);
+  });
+
+  test('still counts for offered messages that it has evicted since', () => {
+    const harness = openWithGaps().receive(b, offer(2, 6), offer(6, 11));
+    expect(harness.node.backlogCount).toBe(0);
+  });
+
+  test('does not block publishers if no other neighbor can accept the skipped messages', () => {
+    const harness = openWithGaps().receive(b, offer(9, 11));
+    expect(harness.node.hasFullBacklog).toBe(true);
+    harness.run((node) => node.removePeer(a));
+    expect(harness.node.hasFullBacklog).toBe(false);
   });
 });
 
@@ -94,7 +146,7 @@ describe('Backlog', () => {
 
   test('does not wait for a course node that is missing discarded messages', () => {
     const harness = new NodeHarness({ settings: { maxLogEntries: 20 } }).publish(...texts(30));
-    expect(harness.receive(a, vector()).node.progress.hasReachableNeighbor).toBe(true);
+    expect(harness.receive(a, vector()).node.listPeers()).toMatchObject([{ reachability: 'reachable' }]);
     expect(harness.node.hasFullBacklog).toBe(false);
   });
 });

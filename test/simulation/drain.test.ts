@@ -8,7 +8,7 @@ import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replayHint, seeds } from '../support/seeds.js';
 import { EmulatedCluster } from './membership/emulated-cluster.js';
 
-const COMPLETE: DrainReport = { remainingMessages: 0, isFailure: false };
+const COMPLETE: DrainReport = { remainingMessages: 0, isOnDisk: false, isFailure: false };
 const BURST = 1_000;
 
 type Setup = 'course' | 'cluster' | 'membership';
@@ -24,17 +24,17 @@ function start(setup: Setup, count: number, { seed = 1, loss = 0, settings = {} 
   const conditions = { loss, duplication: 0, delay: { min: 20, max: 30 } };
   const network = new MemoryNetwork(seed, conditions, setup === 'course' ? undefined : 'test');
   const indexes = Array.from({ length: count }, (_, index) => index);
-  const spawn = (index: number): MemoryNode =>
+  const spawn = (index: number, changes: Partial<Settings> = {}): MemoryNode =>
     network.spawn({
       name: `n${index}`,
       index,
-      settings,
+      settings: { ...settings, ...changes },
       strategy: BUILT_IN_STRATEGIES[setup === 'course' ? 'mongering' : 'tree'],
       ...(setup === 'membership'
         ? { membership: { seeds: index === 0 ? [] : ['0'], tags: {}, isSeed: index === 0 } }
         : { peers: indexes.filter((other) => other !== index) }),
     });
-  const nodes = indexes.map(spawn) as [MemoryNode, MemoryNode, MemoryNode, ...MemoryNode[]];
+  const nodes = indexes.map((index) => spawn(index)) as [MemoryNode, MemoryNode, MemoryNode, ...MemoryNode[]];
   network.run(10_000);
   return { network, nodes, spawn };
 }
@@ -110,14 +110,17 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
     nodes[0].stop();
     publish(nodes[1], 7);
     const { reports, duration } = stop(network, nodes[1]);
-    expect(reports).toEqual([{ remainingMessages: 7, isFailure: false }]);
+    expect(reports).toEqual([{ remainingMessages: 7, isOnDisk: false, isFailure: false }]);
     expect(duration).toBeLessThanOrEqual(setup === 'membership' ? 4_000 : 1_100);
   });
 
   test('does not wait on a lone node', () => {
     const { network, nodes } = start(setup, 1);
     publish(nodes[0], 3);
-    expect(stop(network, nodes[0])).toEqual({ reports: [{ remainingMessages: 3, isFailure: false }], duration: 0 });
+    expect(stop(network, nodes[0])).toEqual({
+      reports: [{ remainingMessages: 3, isOnDisk: false, isFailure: false }],
+      duration: 0,
+    });
   });
 
   test('gives up after drainTimeout, which is a failure only in a cluster', () => {
@@ -153,6 +156,68 @@ describe.each(['course', 'cluster', 'membership'] as const)('a graceful stop (%s
   });
 });
 
+describe.each(['course', 'cluster', 'membership'] as const)(
+  'a neighbor that has declined the history (%s)',
+  (setup) => {
+    test('does not complete the handover while another neighbor is missing the messages', () => {
+      const { network, nodes, spawn } = start(setup, 3, { settings: { linkTimeout: 60_000 } });
+      nodes[2].stop();
+      const send = network.send.bind(network);
+      network.send = (bytes, from, to) =>
+        void ((to !== network.peer(1) || bytes.length < 500) && send(bytes, from, to));
+      for (let id = 1; id <= 20; id++) nodes[0].publish(`${id} ${'x'.repeat(600)}`);
+      network.run(1_000);
+      const joiner = spawn(2, { joinHistory: 0 });
+      network.run(2_000);
+      expect([joiner.node.nextId(nodes[0].node.origin), joiner.node.log.at(0).kind]).toEqual([21, 'gap']);
+      expect(nodes[1].texts()).toEqual([]);
+      network.queue.put(network.now + 500, () => void (network.send = send));
+      expect(stop(network, nodes[0]).reports).toEqual([COMPLETE]);
+      expect(nodes[1].texts()).toHaveLength(20);
+    });
+
+    test('causes a prompt warning if it is the only neighbor', () => {
+      const { network, nodes, spawn } = start(setup, 2);
+      nodes[1].stop();
+      publish(nodes[0], 20);
+      network.run(10_000);
+      spawn(1, { joinHistory: 5 });
+      network.run(5_000);
+      const { reports, duration } = stop(network, nodes[0]);
+      expect(reports).toEqual([{ remainingMessages: 15, isOnDisk: false, isFailure: false }]);
+      expect(duration).toBeLessThan(400);
+    });
+  },
+);
+
+test('a relay whose source is silent reports unconfirmed messages without a failure', () => {
+  const { network, nodes } = start('membership', 2, { settings: { drainTimeout: 500 } });
+  publish(nodes[0], 10);
+  network.run(5_000);
+  network.send = () => {};
+  expect(stop(network, nodes[1]).reports).toEqual([{ remainingMessages: 10, isOnDisk: false, isFailure: false }]);
+});
+
+describe('an emulated member that restarts with its memory', () => {
+  test.each(['during', 'after'])('is a full member again if it stopped %s its drain', async (when) => {
+    const cluster = new EmulatedCluster({ seed: 1, nodes: 3 });
+    const { network } = cluster;
+    cluster.run(5_000);
+    network.act(2, (node) => node.publish('before'));
+    network.act(2, (node) => node.drain());
+    if (when === 'after') cluster.run(2_000);
+    expect(network.node(2).drainReport !== undefined).toBe(when === 'after');
+    await network.crash(2);
+    await network.restart(2, 'kept');
+    cluster.run(10_000);
+    cluster.checkViews([0, 1, 2]);
+    // The other members can hand over their messages only if they no longer consider the node to be draining.
+    await network.remove(1);
+    cluster.run(2_000);
+    expect(cluster.membershipOf(0).hasRemainingMembers).toBe(true);
+  });
+});
+
 describe('a member that is still joining', () => {
   test('finishes joining and hands over its messages', () => {
     const { network, nodes, spawn } = start('membership', 1);
@@ -166,7 +231,10 @@ describe('a member that is still joining', () => {
     const { network, spawn } = start('membership', 0);
     const joiner = spawn(1);
     publish(joiner, 5);
-    expect(stop(network, joiner)).toEqual({ reports: [{ remainingMessages: 5, isFailure: true }], duration: 2_000 });
+    expect(stop(network, joiner)).toEqual({
+      reports: [{ remainingMessages: 5, isOnDisk: false, isFailure: true }],
+      duration: 2_000,
+    });
   });
 });
 
@@ -176,7 +244,7 @@ test('a graceful stop ends before drainTimeout if a responsive neighbor takes no
   network.send = (bytes, from, to) => void (bytes.length < 500 && send(bytes, from, to));
   nodes[1].publish('x'.repeat(900));
   const { reports, duration } = stop(network, nodes[1]);
-  expect(reports).toEqual([{ remainingMessages: 1, isFailure: true }]);
+  expect(reports).toEqual([{ remainingMessages: 1, isOnDisk: false, isFailure: true }]);
   expect(duration).toBeGreaterThanOrEqual(5_000);
   expect(duration).toBeLessThan(6_000);
 });

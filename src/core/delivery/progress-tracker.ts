@@ -9,11 +9,24 @@
 // The backlog is the set of stored messages that no reachable neighbor has. The fastest neighbor therefore determines
 // the backlog of each origin, and a slow neighbor delays nothing.
 //
-// Invariant: a neighbor counts as missing a rumor until it has reported otherwise, and its latest report applies. A
-// neighbor that restarts without its messages therefore increases the backlog again.
+// Invariants:
+// 1. A neighbor counts as missing a rumor until it has reported otherwise, and its latest report applies. A neighbor
+//    that restarts without its messages therefore increases the backlog again.
+// 2. The next ID of a neighbor that has skipped rumors is no evidence. Only its history offers count (X31 in
+//    docs/reference/protocol.md). Messages that all neighbors have skipped are not part of the backlog, because no
+//    neighbor will ever accept them.
 
 import type { Neighbor } from '../peers/neighbor.js';
-import { Capability, DECLINED_ID, type Status } from '../protocol/packet.js';
+import { LIMITS } from '../protocol/limits.js';
+import {
+  Capability,
+  DECLINED_ID,
+  type HistoryMessage,
+  historyPacket,
+  type IdRange,
+  MAX_HISTORY_RANGES,
+  type Status,
+} from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
@@ -21,11 +34,19 @@ import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
 import type { Delivery } from './delivery.js';
 
-/** The origins that a query or a watch covers: this node's current origin, or all origins. */
-export type ProgressScope = 'own' | 'all';
+/** The origins that a watch covers: this node's current origin, or all origins. */
+type ProgressScope = 'own' | 'all';
 
 /** Returns whether the rumors that a neighbor has count as replicated. */
 type PeerFilter = (peer: Peer) => boolean;
+
+/** The IDs of one origin that a neighbor has received. */
+interface Progress extends IdRange {
+  /** Whether the neighbor has stated the range explicitly. Otherwise, the range is inferred from its next ID. */
+  readonly isExplicit: boolean;
+}
+
+const NO_PROGRESS: Progress = { from: 1, to: 1, isExplicit: false };
 
 /** A caller's wait for the backlog to shrink. */
 export interface ProgressWatch {
@@ -36,11 +57,11 @@ export interface ProgressWatch {
 export class ProgressTracker implements Timer {
   /**
    * Counter that tells waiting callers to check again. While a watch is open, it increases when a neighbor reports
-   * progress, and after each poll because a neighbor may have become unreachable.
+   * progress, and after each poll because a neighbor may have become unreachable. Opening a watch increases it too.
    */
   version = 0;
-  /** For each tracked origin, the next ID that each neighbor has reported. */
-  private readonly nextIds = new Map<Origin, Map<Peer, number>>();
+  /** For each tracked origin, the progress of each neighbor. */
+  private readonly progress = new Map<Origin, Map<Peer, Progress>>();
   /** The open watches, by scope. */
   private readonly watches = { own: new Set<ProgressWatch>(), all: new Set<ProgressWatch>() };
   /** The filter of an open watch, which selects the neighbors that count. */
@@ -53,41 +74,68 @@ export class ProgressTracker implements Timer {
 
   // Queries.
 
-  /** Whether at least one neighbor is a linked member, or has a validated address and is responding. */
-  get hasReachableNeighbor(): boolean {
-    for (const neighbor of this.parts.peers.neighbors) if (this.isReachable(neighbor)) return true;
-    return false;
+  /** Number of this node's stored messages that no reachable neighbor is known to have. */
+  get backlogCount(): number {
+    const [own] = this.originsIn('own');
+    return own?.countMessagesFrom(this.replicatedEnd(own)) ?? 0;
   }
 
-  /**
-   * Returns the number of stored messages that no reachable neighbor is known to have. For the scope `all`, the result
-   * is an overestimate until the neighbors have answered the first poll of a watch with that scope.
-   */
-  countBacklog(scope: ProgressScope): number {
-    return this.originsIn(scope).reduce((sum, origin) => sum + origin.countMessagesFrom(this.replicatedEnd(origin)), 0);
-  }
-
-  /** Returns the first ID of an origin that no reachable neighbor has. */
+  /** Returns the first ID of an origin that no reachable neighbor has, and that a neighbor may still accept. */
   replicatedEnd(origin: Origin): number {
     // Version vectors omit a stale origin, and neighbors decline its rumors.
     if (origin.isStale) return origin.nextId;
-    let end = 1;
-    for (const [peer, nextId] of this.nextIds.get(origin) ?? [])
-      if (nextId > end && this.isReachable(this.parts.peers.find(peer)) && this.counts?.(peer) !== false) end = nextId;
+    const ranges = this.listCopies(origin);
+    let end = ranges.some(({ from }) => from > 1) ? this.firstAcceptableId(origin) : 1;
+    for (const { from, to } of ranges) if (from <= end) end = Math.max(end, to);
     return end;
   }
 
-  /**
-   * Returns whether a reachable neighbor can receive an origin's retained rumors. A course node cannot skip rumors, so it
-   * never accepts another one once it is missing a rumor that this node has discarded.
-   */
-  hasRecipient(origin: Origin): boolean {
-    for (const neighbor of this.parts.peers.neighbors) {
-      if (!this.isReachable(neighbor)) continue;
-      if (neighbor.supports(Capability.history)) return true;
-      if ((this.nextIds.get(origin)?.get(neighbor.peer) ?? 1) >= origin.firstRetainedId) return true;
+  /** Returns the number of an origin's stored messages in a range of IDs that no reachable neighbor has. */
+  countUnreplicated(origin: Origin, { from: firstId, to: endId }: IdRange): number {
+    if (origin.isStale) return 0;
+    const countBetween = (from: number, to: number): number =>
+      from < to ? origin.countMessagesFrom(from) - origin.countMessagesFrom(to) : 0;
+    let [count, next] = [0, firstId];
+    for (const { from, to } of this.listCopies(origin)) {
+      count += countBetween(next, Math.min(from, endId));
+      next = Math.max(next, to);
     }
+    return count + countBetween(next, endId);
+  }
+
+  /** Returns whether a reachable neighbor can receive an origin's retained rumors. */
+  hasRecipient(origin: Origin): boolean {
+    for (const neighbor of this.parts.peers.neighbors) if (this.canReceive(neighbor, origin)) return true;
     return false;
+  }
+
+  /** Returns the ranges of an origin that the reachable neighbors have, ordered by their first ID. */
+  private listCopies(origin: Origin): readonly IdRange[] {
+    const ranges: IdRange[] = [];
+    for (const peer of this.progress.get(origin)?.keys() ?? [])
+      if (this.isReachable(this.parts.peers.find(peer)) && this.counts?.(peer) !== false)
+        ranges.push(this.progressOf(peer, origin));
+    return ranges.sort((a, b) => a.from - b.from);
+  }
+
+  /** Returns the lowest retained ID of an origin that a neighbor may still accept. Ignores draining neighbors. */
+  private firstAcceptableId(origin: Origin): number {
+    let firstId = origin.nextId;
+    for (const neighbor of this.parts.peers.neighbors)
+      if (this.canReceive(neighbor, origin) && !neighbor.supports(Capability.draining))
+        firstId = Math.min(firstId, this.progressOf(neighbor.peer, origin).to);
+    return Math.max(firstId, origin.firstRetainedId);
+  }
+
+  private progressOf(peer: Peer, origin: Origin): Progress {
+    const progress = this.progress.get(origin)?.get(peer) ?? NO_PROGRESS;
+    return progress.isExplicit || !this.parts.peers.hasCapability(peer, Capability.gaps) ? progress : NO_PROGRESS;
+  }
+
+  /** A course node cannot skip rumors, so it accepts no more once it is missing a rumor that this node has discarded. */
+  private canReceive(neighbor: Neighbor, origin: Origin): boolean {
+    if (!this.isReachable(neighbor)) return false;
+    return neighbor.supports(Capability.history) || this.progressOf(neighbor.peer, origin).to >= origin.firstRetainedId;
   }
 
   private isReachable(neighbor: Neighbor | undefined): boolean {
@@ -114,46 +162,93 @@ export class ProgressTracker implements Timer {
 
   // Reports from neighbors.
 
-  /** Records that a peer has the rumors of an origin below `nextId`. Ignores origins that are not being tracked. */
+  /** Records a peer's next ID for an origin. Ignores origins that are not being tracked. */
   record(peer: Peer, name: string, nextId: number): void {
-    const { context, peers, rumors } = this.parts;
-    if (name !== context.origin && this.scope === 'own') return;
-    const origin = rumors.find(name);
-    if (origin === undefined || !peers.isValidated(peer)) return;
-    let byPeer = this.nextIds.get(origin);
-    if (byPeer === undefined) this.nextIds.set(origin, (byPeer = new Map()));
-    // A report says nothing about rumors that this node accepts later, even if their IDs are lower.
-    const end = Math.min(nextId, origin.nextId);
-    const previous = byPeer.get(peer) ?? 1;
-    // A course node has no disk, so it loses either all rumors or none. Any other decrease is a reordered Status.
-    if (end < previous && end > 1 && !peers.hasCapability(peer, Capability.bundles)) return;
-    if (this.isWatched && end > previous) this.version++;
-    byPeer.set(peer, end);
+    if (this.recordNextId(peer, name, nextId)) this.queryHistory([name], peer);
   }
 
   /** Records the entries of a neighbor's version vector. */
   onStatus({ want: wants, scope }: Status, from: Peer): void {
     const omitted = scope.kind === 'all' ? new Set(this.originsIn(this.scope).map(({ name }) => name)) : undefined;
+    const unproven: string[] = [];
     for (const { identifier, nextId } of wants) {
       omitted?.delete(identifier);
       // A neighbor declines an origin that it has already evicted or considers expired, so nothing is left to send.
-      const isDeclined = nextId === DECLINED_ID && scope.kind === 'listed';
-      this.record(from, identifier, isDeclined ? Number.POSITIVE_INFINITY : nextId);
+      if (nextId === DECLINED_ID && scope.kind === 'listed')
+        this.recordRange(from, identifier, 1, Number.POSITIVE_INFINITY);
+      else if (this.recordNextId(from, identifier, nextId)) unproven.push(identifier);
     }
-    for (const name of omitted ?? []) this.record(from, name, 1);
+    for (const name of omitted ?? []) this.recordNextId(from, name, 1);
+    this.queryHistory(unproven, from);
+  }
+
+  /** Records the history offers of a neighbor that has skipped rumors. */
+  onHistory({ kind, ranges }: HistoryMessage, from: Peer): void {
+    if (kind !== 'offer' || !this.parts.peers.hasCapability(from, Capability.gaps)) return;
+    for (const { origin, firstId, nextId } of ranges) this.recordRange(from, origin, firstId, nextId);
+  }
+
+  /** Returns whether the peer may have more of the backlog, but must prove that with a history offer. */
+  private recordNextId(peer: Peer, name: string, nextId: number): boolean {
+    const { peers } = this.parts;
+    const origin = this.findTracked(name, peer);
+    if (origin === undefined) return false;
+    // A report says nothing about rumors that this node accepts later, even if their IDs are lower.
+    const to = Math.min(nextId, origin.nextId);
+    const previous = this.progressOf(peer, origin);
+    if (peers.hasCapability(peer, Capability.gaps)) {
+      if (to < previous.to) this.update(peer, origin, { ...previous, from: Math.min(previous.from, to), to });
+      return to > previous.to && to > this.replicatedEnd(origin);
+    }
+    // A course node has no disk, so it loses either all rumors or none. Any other decrease is a reordered Status.
+    const isReordered = to < previous.to && to > 1 && !peers.hasCapability(peer, Capability.bundles);
+    if (!isReordered) this.update(peer, origin, { from: 1, to, isExplicit: false });
+    return false;
+  }
+
+  private recordRange(peer: Peer, name: string, firstId: number, nextId: number): void {
+    const origin = this.findTracked(name, peer);
+    if (origin === undefined) return;
+    const previous = this.progressOf(peer, origin);
+    const to = Math.min(nextId, origin.nextId);
+    // The peer has received the rumors of an adjoining earlier range, even if it has evicted them since.
+    const from = Math.min(firstId, to, firstId <= previous.to ? previous.from : firstId);
+    this.update(peer, origin, { from, to, isExplicit: true });
+  }
+
+  private findTracked(name: string, reporter: Peer): Origin | undefined {
+    const { context, peers, rumors } = this.parts;
+    const isTracked = name === context.origin || this.scope === 'all';
+    return isTracked && peers.isValidated(reporter) ? rumors.find(name) : undefined;
+  }
+
+  private update(peer: Peer, origin: Origin, progress: Progress): void {
+    if (this.isWatched && progress.to > this.progressOf(peer, origin).to) this.version++;
+    let byPeer = this.progress.get(origin);
+    if (byPeer === undefined) this.progress.set(origin, (byPeer = new Map()));
+    byPeer.set(peer, progress);
+  }
+
+  /** Asks a peer for its history offers. The query names the highest ID, so that the peer sends no rumors. */
+  private queryHistory(names: readonly string[], peer: Peer): void {
+    const { context, vector } = this.parts;
+    const id = LIMITS.maxRumorId;
+    const ranges = names.map((origin) => ({ origin, firstId: id, nextId: id, publishedAt: undefined }));
+    for (let at = 0; at < ranges.length; at += MAX_HISTORY_RANGES)
+      context.outbox.send(historyPacket('query', ranges.slice(at, at + MAX_HISTORY_RANGES), vector.capabilities), peer);
   }
 
   /** Polls a neighbor about the backlog, if there is one, because fingerprints do not show which rumors it has. */
   onFingerprints(from: Peer): void {
-    if (this.countBacklog('own') > 0) this.poll(this.originsIn('own'), from);
+    if (this.backlogCount > 0) this.poll(this.originsIn('own'), from);
   }
 
   removePeer(peer: Peer): void {
-    for (const byPeer of this.nextIds.values()) byPeer.delete(peer);
+    for (const byPeer of this.progress.values()) byPeer.delete(peer);
   }
 
   removeOrigin(origin: Origin): void {
-    this.nextIds.delete(origin);
+    this.progress.delete(origin);
   }
 
   // Polling.
@@ -175,6 +270,7 @@ export class ProgressTracker implements Timer {
     // Wait for the next event-loop iteration, or the poll would be sent before the rumors that it asks about.
     if (this.watches[scope].size === 0) timers.armBy(this, now + 1);
     this.watches[scope].add(watch);
+    this.version++;
     return watch;
   }
 

@@ -203,9 +203,9 @@ export class MemberTable implements LinkState, Timer {
     if (this.context.now - this.firstRefusalAt >= timeout) this.yieldName(address);
   }
 
-  /** Publishes that this node is about to leave. */
-  announceDrain(): void {
-    if (!this.isLeaving) this.publish({ isDraining: true });
+  /** Publishes whether this node is about to leave. */
+  setDraining(isDraining: boolean): void {
+    if (!this.isLeaving) this.publish({ isDraining: isDraining || undefined });
   }
 
   /** Publishes this node's departure. Does nothing if the node is already leaving. */

@@ -115,9 +115,9 @@ export class Membership {
     );
   }
 
-  /** Announces that this node is handing over its messages and will then leave. */
-  announceDrain(): void {
-    this.table.announceDrain();
+  /** Announces that this node is handing over its messages and will then leave, or withdraws that. */
+  setDraining(isDraining: boolean): void {
+    this.table.setDraining(isDraining);
     if (!this.isLeaving) this.overlay.wake();
   }
 

@@ -40,8 +40,8 @@ import { Stamps } from './stamps.js';
 /** The parts of the node that the overlay uses. */
 export interface OverlayHost {
   readonly peers: Peers;
-  /** The capabilities that this node announces. */
-  readonly capabilities: number;
+  /** Holds the capabilities that this node currently announces. */
+  readonly vector: { readonly capabilities: number };
   /** Called when a link has been established, so that the node can exchange missing rumors with the neighbor. */
   onLinked(peer: Peer): void;
 }
@@ -356,7 +356,7 @@ export class Overlay implements LinkStateListener, Timer {
 
   introduce(type: number, stamp: number, echo: number, details: Partial<Handshake> & { flags: number }): Handshake {
     const { name, epoch, address } = this.table.self;
-    const { capabilities } = this.host;
+    const { capabilities } = this.host.vector;
     const flags = details.flags | (this.hasHadLink ? 0 : HandshakeFlag.joining);
     return handshake(type, stamp, echo, { ...details, name, epoch, address, capabilities, flags });
   }

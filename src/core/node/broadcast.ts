@@ -132,7 +132,10 @@ export class Broadcast {
     respondToStatus(this.parts, packet, from);
     this.join?.onStatus(packet, from);
     if (settings.extensions) {
-      if (packet.kind === 'history') return this.history.receive(packet.history, from);
+      if (packet.kind === 'history') {
+        this.progressTracker?.onHistory(packet.history, from);
+        return this.history.receive(packet.history, from);
+      }
       if (packet.kind === 'receiptRequest') return this.replication.issuer.onRequest(packet.ranges, from);
       if (packet.kind === 'receipt') return this.replicaTracker?.onReceipt(packet.ranges, packet.holder, from);
     }
@@ -182,6 +185,7 @@ export class Broadcast {
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void {
     if (nextId <= origin.nextId) return;
     this.parts.mode.onSkipping?.(origin);
+    this.parts.vector.setStateBit(Capability.gaps, true);
     this.parts.rumors.skip(origin, nextId, reason, from);
     this.receiver.releaseBuffered(origin.name);
   }

@@ -23,9 +23,11 @@ import type { RouteRepair } from '../unicast/route-repair.js';
 export interface DrainReport {
   /** Number of messages that no remaining neighbor has confirmed, including private messages. */
   readonly remainingMessages: number;
+  /** Whether the remaining messages are all on disk, from where a restarted node sends them again. */
+  readonly isOnDisk: boolean;
   /**
-   * Whether the stop has failed. That is the case if some of the remaining messages are not on disk, and the node's
-   * cluster has other live members or was never reached.
+   * Whether the stop has failed. That is the case if this node may have the only copy of a message that is not on disk
+   * and that a neighbor could accept, and the node's cluster has other live members or was never reached.
    */
   readonly isFailure: boolean;
 }
@@ -64,14 +66,15 @@ export class Drain implements Timer {
     this.challenge = MIN_CHALLENGE + context.secureRandom('drain').below(2 ** 31);
     this.undeliveredAtStart = host.router()?.undeliveredCount ?? 0;
     this.watch = host.progress.watch('all', (peer) => this.isRemaining(peer));
-    vector.setDraining(true);
-    host.membership?.announceDrain();
+    vector.setStateBit(Capability.draining, true);
+    host.membership?.setDraining(true);
     this.fire(context.now);
   }
 
   /** Returns the number of messages that have yet to be handed over. */
   countRemaining(): number {
-    return this.countRumors() + (this.host.router()?.heldMessageCount ?? 0);
+    const rumors = this.sumOverOrigins((origin, endId) => this.countPending(origin, endId));
+    return rumors + (this.host.router()?.heldMessageCount ?? 0);
   }
 
   /** Adds a rumor to the handover if its sender is draining, because the sender may be relying on this node. */
@@ -118,27 +121,64 @@ export class Drain implements Timer {
   /** Ends the drain now, and starts to leave the cluster. Does nothing if the drain has already ended. */
   end(): void {
     if (this.report !== undefined) return;
-    const { durable, next } = this.parts.rumors.log;
-    const router = this.host.router();
-    const rumors = this.countRumors();
-    // A restarted node sends the rumors on its disk again, but not its private messages.
-    const privateMessages = router ? router.heldMessageCount + router.undeliveredCount - this.undeliveredAtStart : 0;
-    const isOnDisk = durable !== undefined && (durable.full === undefined || durable.persistedEnd >= next);
-    const isLost = privateMessages > 0 || (rumors > 0 && !isOnDisk);
-    this.report = { remainingMessages: rumors + privateMessages, isFailure: isLost && this.doesClusterContinue() };
-    this.watch.cancel();
-    this.parts.context.timers.disarm(this);
+    this.report = this.createReport();
+    this.stopPolling();
     this.host.membership?.leave();
   }
 
-  private countRumors(): number {
-    let count = 0;
-    for (const [origin, endId] of this.endIds) {
-      if (this.parts.rumors.find(origin.name) !== origin) continue; // The origin has been removed.
-      const firstId = Math.min(endId, this.host.progress.replicatedEnd(origin));
-      count += origin.countMessagesFrom(firstId) - origin.countMessagesFrom(endId);
-    }
-    return count;
+  /** Abandons the drain and withdraws its announcement. A member that has started to leave cannot return. */
+  cancel(): void {
+    this.stopPolling();
+    this.parts.vector.setStateBit(Capability.draining, false);
+    this.host.membership?.setDraining(false);
+  }
+
+  private stopPolling(): void {
+    this.watch.cancel();
+    this.parts.context.timers.disarm(this);
+  }
+
+  private createReport(): DrainReport {
+    const { durable, next } = this.parts.rumors.log;
+    const router = this.host.router();
+    // The count includes the messages that all neighbors have skipped, although the drain does not wait for them.
+    const rumors = this.sumOverOrigins((origin, to) => this.host.progress.countUnreplicated(origin, { from: 1, to }));
+    const endangeredRumors = this.sumOverOrigins((origin, endId) =>
+      this.hasSilentSource(origin) ? 0 : this.countPending(origin, endId),
+    );
+    // A restarted node sends the rumors on its disk again, but not its private messages.
+    const privateMessages = router ? router.heldMessageCount + router.undeliveredCount - this.undeliveredAtStart : 0;
+    const areRumorsOnDisk = durable !== undefined && (durable.full === undefined || durable.persistedEnd >= next);
+    const isLost = privateMessages > 0 || (endangeredRumors > 0 && !areRumorsOnDisk);
+    return {
+      remainingMessages: rumors + privateMessages,
+      isOnDisk: areRumorsOnDisk && privateMessages === 0,
+      isFailure: isLost && this.doesClusterContinue(),
+    };
+  }
+
+  private sumOverOrigins(count: (origin: Origin, endId: number) => number): number {
+    let sum = 0;
+    for (const [origin, endId] of this.endIds)
+      if (this.parts.rumors.find(origin.name) === origin) sum += count(origin, endId); // Skip removed origins.
+    return sum;
+  }
+
+  /** Returns the number of an origin's messages below `endId` that no remaining neighbor has, but one could accept. */
+  private countPending(origin: Origin, endId: number): number {
+    const { progress } = this.host;
+    return progress.countUnreplicated(origin, { from: progress.replicatedEnd(origin), to: endId });
+  }
+
+  /**
+   * Returns whether the neighbor that delivered an origin's newest rumor still counts as reachable, but has not
+   * responded to the drain. That neighbor had the origin's messages, so they are unconfirmed rather than lost.
+   */
+  private hasSilentSource({ name, nextHop: source }: Origin): boolean {
+    const { context, peers } = this.parts;
+    if (source === undefined || name === context.origin || this.isRemaining(source)) return false;
+    if (peers.hasCapability(source, Capability.draining | Capability.gaps)) return false;
+    return peers.reachability(peers.find(source), context.now) === 'reachable';
   }
 
   /** Returns whether some node may still take the remaining messages. */

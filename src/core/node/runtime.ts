@@ -15,9 +15,8 @@ import type { EventKind, NodeEvent } from '../protocol/events.js';
 import type { LimitName } from '../protocol/limits.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
 import { memoryLimits } from '../protocol/memory-limits.js';
-import { isRumor, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
-import type { Random } from '../protocol/random.js';
-import { type SecureRandom } from '../protocol/random.js';
+import { Capability, isRumor, isStatusPacket, type Packet, STANDARD_CAPABILITIES } from '../protocol/packet.js';
+import type { Random, SecureRandom } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { Timers } from '../protocol/timers.js';
 import { VIRTUAL_EPOCH_MS } from '../protocol/virtual-epoch.js';
@@ -128,6 +127,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     this.gate = new DurabilityGate(mode.origin, options.outbox, storage.log);
     this.peers.restore(storage.restored.peers);
     this.rumors.restore(storage.restored, storage.log, this.gate);
+    this.vector.setStateBit(Capability.gaps, storage.restored.entries.gapEnds.size > 0);
   }
 
   get origin(): string {

@@ -518,4 +518,4 @@ const MAX_SILENT_DRAWS = 16;
 const MAX_UNBIASED_PEERS = 64;
 
 /** The capability bits that are stored. This implementation does not use the higher bits. */
-const CAPABILITIES_MASK = 0x7f_ffff & ~Capability.query;
+const CAPABILITIES_MASK = 0xff_ffff & ~Capability.query;

@@ -69,7 +69,7 @@ export interface MemberRecord {
   /** Whether the member chooses its own neighbors. If false, it has fixed peers only and must not be dialed. */
   readonly choosesNeighbors: boolean;
   /** Set if the member is handing over its messages before it leaves. */
-  readonly isDraining?: true;
+  readonly isDraining?: true | undefined;
   /** Why the member has left, or undefined if it has not. */
   readonly departure: 'left' | 'name-conflict' | undefined;
 }

@@ -409,6 +409,8 @@ export const Capability = {
   streams: 64,
   /** Not a capability. The node is about to stop, so other nodes must not rely on it to keep their messages. */
   draining: 128,
+  /** Not a capability. The node has skipped rumors, so its next IDs do not prove that it has the earlier rumors. */
+  gaps: 0x80_0000,
 } as const;
 
 /** The capabilities that do not depend on a node's strategy. Every member of a cluster has them. */

@@ -5,15 +5,7 @@
 // emulated networks, and let the codec and the receiver recognize an unchanged Status by identity.
 
 import { lowerBound } from '../collections.js';
-import {
-  ALL_ORIGINS,
-  Capability,
-  LISTED_ORIGINS,
-  type Status,
-  type StatusScope,
-  status,
-  type Want,
-} from '../protocol/packet.js';
+import { ALL_ORIGINS, LISTED_ORIGINS, type Status, type StatusScope, status, type Want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from './origin.js';
 import type { RumorStore } from './rumor-store.js';
@@ -32,10 +24,11 @@ export class LocalVersionVector {
     public capabilities: number,
   ) {}
 
-  /** Sets or clears the `draining` bit in all later Statuses. A node without extensions announces nothing. */
-  setDraining(isDraining: boolean): void {
-    if (this.capabilities === 0) return;
-    this.capabilities = isDraining ? this.capabilities | Capability.draining : this.capabilities & ~Capability.draining;
+  /** Sets or clears the `draining` or `gaps` bit in all later Statuses. A node without extensions announces nothing. */
+  setStateBit(bit: number, isSet: boolean): void {
+    const capabilities = isSet ? this.capabilities | bit : this.capabilities & ~bit;
+    if (this.capabilities === 0 || capabilities === this.capabilities) return;
+    this.capabilities = capabilities;
     this.fullStatus = lastTruncated = undefined;
   }
 

@@ -4,8 +4,11 @@ import type { DrainReport } from '../../core/node/drain.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 
 /** Describes the messages that a graceful stop has not handed over. */
-export function describeRemainingMessages({ remainingMessages: count }: DrainReport): string {
-  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed`;
+export function describeRemainingMessages({ remainingMessages: count, isOnDisk }: DrainReport): string {
+  const outcome = isOnDisk
+    ? 'unconfirmed messages are on disk, and the node offers them again after a restart'
+    : 'unconfirmed messages are lost unless another node has them';
+  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed; ${outcome}`;
 }
 
 /** Throws HANDOVER_FAILED if a graceful stop has failed. */
@@ -13,7 +16,7 @@ export function checkDrainReport(report: DrainReport | undefined): void {
   if (report?.isFailure !== true) return;
   throw new PeersterError(
     'HANDOVER_FAILED',
-    `${describeRemainingMessages(report)}; unconfirmed messages may be lost, so publish them again on another node; check that this node could reach its cluster, and consider -data or a higher drainTimeout`,
+    `${describeRemainingMessages(report)}, so publish them again on another node; check that this node could reach its cluster, and consider -data or a higher drainTimeout`,
     { remainingMessages: String(report.remainingMessages) },
   );
 }

@@ -164,8 +164,11 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async restart(index: number, requested: RestartMemory): Promise<void> {
-    // A node that exited because its disk failed has already lost its in-memory state.
-    const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested;
+    // A node that exited because its disk failed has already lost its in-memory state. A member that has left its
+    // cluster needs a new epoch to return.
+    const { drainReport, membership } = this.node(index);
+    const hasLeft = drainReport !== undefined && membership !== undefined;
+    const memory = this.logDisks?.hasFailed(index) === true || hasLeft ? 'lost' : requested;
     if (memory === 'kept') this.checkCanKeepState(index);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
