@@ -33,11 +33,18 @@ export function createHealthService(
     },
     async *watch({ service }, { signal }) {
       const ended = AbortSignal.any([signal, shutdownSignal]);
-      yield { status: statusOf(service) };
-      if (names.includes(service) && !isReady()) {
-        // The wait rejects if the call ends or the server shuts down. Both cases are handled below.
-        await node?.until(isReady, ended).catch(() => {});
-        if (!ended.aborted) yield { status: statusOf(service) };
+      let status = statusOf(service);
+      yield { status };
+      while (node !== undefined && !ended.aborted) {
+        // The wait rejects if the call ends, the server shuts down or the node closes.
+        const hasChanged = await node
+          .until(() => statusOf(service) !== status, ended)
+          .then(
+            () => true,
+            () => false,
+          );
+        if (!hasChanged || ended.aborted) break;
+        yield { status: (status = statusOf(service)) };
       }
       await whenAborted(ended);
       if (!signal.aborted) yield { status: statusOf(service) };

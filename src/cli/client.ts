@@ -34,6 +34,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
 }
 
 function reportFailure(error: ServiceError, address: string, values: FlagValues, io: Io): number {
+  // Only a status that the node itself has returned carries details.
+  const isFromNode = error.metadata?.get('grpc-status-details-bin').length > 0;
+  if (error.code === status.UNAVAILABLE && isFromNode) return warn(error.details, values, io);
   if (error.code === status.DEADLINE_EXCEEDED || error.code === status.UNAVAILABLE) {
     return warn(`cannot reach a node at ${address}; the request was probably not delivered`, values, io);
   }

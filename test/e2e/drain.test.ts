@@ -1,11 +1,17 @@
 // Tests the graceful stop on real sockets. test/simulation/drain.test.ts covers the protocol.
 
+import { createChannel, createClient } from 'nice-grpc';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { startNode } from '../../clients/typescript/src/testing/index.js';
 import { EmbeddedNode } from '../../src/api/embedded-node.js';
 import { main } from '../../src/cli/main.js';
 import { FakeIo } from '../cli/fake-io.js';
+import {
+  HealthDefinition,
+  HealthCheckResponse_ServingStatus as ServingStatus,
+} from '../../src/gen/grpc/health/v1/health.js';
+import { runCommand } from '../support/run-command.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -22,8 +28,8 @@ function clientOf({ info }: { info: { uiAddress: string } }) {
 }
 
 /** Starts a member with one message, which the member's suspended seed cannot acknowledge. */
-async function startBlockedMember() {
-  const flags = ['-cluster=test', '-set=linkTimeout=60000'];
+async function startBlockedMember(...extraFlags: string[]) {
+  const flags = ['-cluster=test', '-set=linkTimeout=60000', ...extraFlags];
   const seed = await programs.node(...flags, '-name=seed', '-membership');
   const member = await programs.node(...flags, '-name=member', `-join=${seed.info.gossipAddress}`);
   const client = clientOf(member);
@@ -47,6 +53,30 @@ test('on SIGTERM, a node refuses messages, logs its progress and exits once a ne
   expect((await clientOf(seed).listMessages({})).messages).toMatchObject([{ text: 'blocked' }]);
 });
 
+test('a drain releases waiting publishers and health watchers, and the commands explain the refusal', async () => {
+  const { member, client } = await startBlockedMember('-set=maxLogEntries=8');
+  const { uiAddress } = member.info;
+  const channel = createChannel(uiAddress);
+  onTestFinished(() => channel.close());
+  const health = createClient(HealthDefinition, channel).watch({})[Symbol.asyncIterator]();
+  expect((await health.next()).value).toEqual({ status: ServingStatus.SERVING });
+  const send = (request: object) => client.sendMessage({ text: 'waiting', ...request }).catch(String);
+  const awaitingReplicas = send({ minReplicas: 2 });
+  await expect.poll(async () => (await client.getNode({})).node?.backlogFull).toBe(true);
+  const [awaitingBacklog, awaitingNeighbors] = [send({}), send({ minReplicas: 3 })];
+  await client.getNode({});
+  member.child.kill('SIGTERM');
+  expect(await awaitingReplicas).toContain('UNAVAILABLE: the node is stopping; it has published the message');
+  const refusal = 'the node is stopping and accepts no more messages';
+  expect([await awaitingBacklog, await awaitingNeighbors]).toEqual(Array(2).fill(expect.stringContaining(refusal)));
+  expect((await health.next()).value).toEqual({ status: ServingStatus.NOT_SERVING });
+  const commands = await Promise.all([
+    runCommand('client', `-UIPort=${uiAddress.split(':').at(-1)}`, '-msg=late'),
+    runCommand('send', 'late', '--address', uiAddress),
+  ]);
+  for (const { errorLines } of commands) expect(errorLines.join()).toContain(refusal);
+});
+
 test('a second signal ends the handover, and the node reports the lost message with status 1', async () => {
   const { member } = await startBlockedMember();
   member.child.kill('SIGTERM');
@@ -54,7 +84,7 @@ test('a second signal ends the handover, and the node reports the lost message w
   member.child.kill('SIGTERM');
   // A further signal, which arrives while the member announces its departure, must not suppress the report.
   expect(await member.stop('SIGINT')).toBe(1);
-  expect(member.stderr).toContain('stopped with 1 message that no remaining neighbor has confirmed');
+  expect(member.stderr).toMatch(/stopped with 1 message .*; unconfirmed messages are lost/);
   expect(member.stderr.match(/handing over/g)?.length).toBeLessThan(5);
 });
 
@@ -82,7 +112,7 @@ test('close fails for remaining messages in memory, and only warns about remaini
   };
   await expect((await open()).close()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
   await (await open({ data: newDirectory() })).close();
-  expect(warnings).toEqual(['stopped with 1 message that no remaining neighbor has confirmed']);
+  expect(warnings).toEqual([expect.stringMatching(/^stopped with 1 message .*; unconfirmed messages are on disk/)]);
 });
 
 test('a node in simple mode stops without a handover', async () => {

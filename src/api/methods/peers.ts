@@ -83,6 +83,7 @@ export const announceRoute: NodeHandler<'announceRoute'> = async ({ control }, _
         'INVALID_STATE',
         'routing is not available in simple mode; start the node without -simple',
       );
+    if (!node.isSettled) node.checkAccepting(); // A drain has ended the wait.
     node.issueRoute();
   });
   return {};

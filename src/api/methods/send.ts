@@ -116,7 +116,8 @@ export class MessageSender {
 
   /**
    * Asks the neighbors to store a range of this node's messages, and waits until `isDone` returns true. Without a
-   * range, the neighbors are only asked which rumors they have. Throws REPLICAS_UNAVAILABLE or TIMED_OUT.
+   * range, the neighbors are only asked which rumors they have. Throws REPLICAS_UNAVAILABLE or TIMED_OUT, or CLOSED
+   * as soon as the node starts to drain.
    */
   private async awaitReplicas(
     range: MessageRange | undefined,
@@ -126,16 +127,26 @@ export class MessageSender {
   ): Promise<void> {
     const { control, notifier } = this.context;
     const replicas = control.command((node) => node.replication.request(range));
-    const check = (): boolean => control.query((node) => isDone(node, replicas));
-    if (await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel())) return;
+    let isSatisfied = false;
+    const check = (): boolean => control.query((node) => (isSatisfied = isDone(node, replicas)) || node.isDraining);
+    await awaitChange(control, notifier, check, wait).finally(() => replicas.cancel());
+    if (isSatisfied) return;
+    if (range === undefined) control.query((node) => node.checkAccepting());
     if (range === undefined && control.query((node) => lacksNeighbors(node, minReplicas)))
       throw control.query((node) => replicasUnavailableError(node, minReplicas));
     const replicaCount = range === undefined ? 0 : 1 + replicas.count();
+    const metadata = { replicaCount: String(replicaCount), id: String(range?.lastId ?? 0) };
+    if (control.query((node) => node.isDraining))
+      throw new PeersterError(
+        'CLOSED',
+        `the node is stopping; it has published the message and is handing it over, but only ${replicaCount} of ${minReplicas} nodes have stored it so far`,
+        metadata,
+      );
     const buildMessage: ErrorMessageBuilder = (term) =>
       range === undefined
         ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${term('request_id')}`
         : `${replicaCount} of ${minReplicas} nodes have stored the message so far; retry with the same ${term('request_id')} to keep waiting`;
-    throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(range?.lastId ?? 0) });
+    throw apiError('TIMED_OUT', buildMessage, metadata);
   }
 
   private publishOnce(submission: PublishRequest, call: CallContext): Promise<SendMessageResponse> {

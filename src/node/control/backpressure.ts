@@ -14,7 +14,7 @@ const RETRY_AFTER_SECONDS = 1;
  *
  * @param wait The conditions that end the wait early. By default, the wait has no time limit.
  * @param isPrivate Whether the message is private. A private message waits only for the disk.
- * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED, or the error of `publish`.
+ * @throws BACKLOG_FULL if the wait times out or is canceled, CLOSED if the node is stopping, or the error of `publish`.
  */
 export async function withBackpressure<T>(
   control: Pick<NodeControl, 'clock' | 'command' | 'query' | 'until'>,
@@ -22,8 +22,10 @@ export async function withBackpressure<T>(
   { timeout = Number.POSITIVE_INFINITY, signal, armDeadline }: Partial<WaitOptions> = {},
   isPrivate = false,
 ): Promise<T> {
-  const hasSpace = (node: Node): boolean => !node.isWaitingForDisk && (isPrivate || hasBacklogSpace(node));
-  if (control.query(hasSpace)) return publish();
+  // A draining node ends the wait too, so that `publish` refuses the message at once.
+  const mayProceed = (node: Node): boolean =>
+    node.isDraining || (!node.isWaitingForDisk && (isPrivate || hasBacklogSpace(node)));
+  if (control.query(mayProceed)) return publish();
   const { clock } = control;
   const expired = new AbortController();
   const expire = (): void => {
@@ -34,7 +36,7 @@ export async function withBackpressure<T>(
   const watch = control.command(({ progress }) => progress.watch('own'));
   const cleanups = [clock.after(timeout, expire), armDeadline?.(expire), clock.beginWait(), () => watch.cancel()];
   try {
-    while (!control.query(hasSpace)) await control.until(hasSpace, ended);
+    while (!control.query(mayProceed)) await control.until(mayProceed, ended);
   } catch (error) {
     throw ended.aborted && error === ended.reason ? control.query(backlogFullError) : error;
   } finally {

@@ -63,9 +63,12 @@ export abstract class NodeControlBase {
     return this.closeController.signal;
   }
 
-  /** Resolves when the node has determined its next rumor ID. Rejects with CLOSED or the abort reason of `signal`. */
+  /**
+   * Resolves when the node has determined its next rumor ID, or has started to drain and therefore refuses messages.
+   * Rejects with CLOSED or the abort reason of `signal`.
+   */
   ready(signal?: AbortSignal): Promise<void> {
-    return this.until(({ isSettled }) => isSettled, signal);
+    return this.until(({ isSettled, isDraining }) => isSettled || isDraining, signal);
   }
 
   /** Resolves when `condition` holds. Rejects with CLOSED or the abort reason of `signal`. */

@@ -62,3 +62,11 @@ test('a call without a timeout proceeds once no neighbor is reachable', async ()
   expect((await node('n1').getNode({})).node?.backlogFull).toBe(true);
   expect(await node('n1').sendMessage({ text: 'alone' })).toMatchObject({ id: 52 });
 });
+
+test('Shutdown hands over the backlog of an emulated node without membership', async () => {
+  const { node } = await start('mongering');
+  await node('n1').batchSendMessages({ texts });
+  await node('n1').shutdown({});
+  await node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 51 }], timeout: toDuration(30_000) });
+  expect((await node('n2').getNode({})).node?.newestOffset).toBe(51n);
+});
