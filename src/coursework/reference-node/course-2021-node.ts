@@ -10,6 +10,7 @@ import { Mongering } from '../../core/dissemination/mongering.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { textOf } from '../../core/protocol/content.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { withBackpressure } from '../../node/control/backpressure.js';
 import type { DiagnosticReporter } from '../../node/logging/logger.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
@@ -169,11 +170,11 @@ export class Course2021Node {
   }
 
   /**
-   * Publishes a message as this node's next rumor.
+   * Publishes a message as this node's next rumor. Waits while too many earlier rumors have reached no neighbor.
    *
    * @throws PeersterError with code INVALID_REQUEST, TEXT_TOO_LONG or CLOSED.
    */
-  broadcast(message: JsonMessage): void {
+  async broadcast(message: JsonMessage): Promise<void> {
     const { Recipients, Msg } = (message.Payload ?? {}) as Partial<PrivatePayload>;
     const isValidPayload =
       message.Type !== 'private' || (typeof Recipients === 'object' && typeof Msg?.Type === 'string');
@@ -182,7 +183,8 @@ export class Course2021Node {
         'invalid message: expected an object such as {"Type":"chat","Payload":{"Message":"hi"}}; a private message requires Recipients and Msg in its payload',
       );
     if (message.Type === 'empty') return this.sendHeartbeat();
-    this.core.command((node) => node.publish(messageToText(message)));
+    const text = messageToText(message);
+    await withBackpressure(this.core, () => this.core.command((node) => node.publish(text)));
   }
 
   async close(): Promise<void> {

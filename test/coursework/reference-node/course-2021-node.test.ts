@@ -66,7 +66,7 @@ const payloadsIn = (packets: readonly JsonPacket[], type: string) =>
 
 test('every node processes each broadcast once and in order, and can reply with a private message', async () => {
   const line = await openLine({}, 4);
-  for (const text of ['a', 'b', 'c']) line[0].broadcast(chat(text));
+  for (const text of ['a', 'b', 'c']) await line[0].broadcast(chat(text));
   for (const node of line) await expect.poll(() => chatsOf(node)).toEqual(['a', 'b', 'c']);
   expect(line[3]?.routes.get(line[0].address)).toBe(line[2].address);
   line[3]?.core.command(({ services }) => services.sendPrivate('psst', line[0].address));
@@ -77,20 +77,20 @@ test('the node always forwards an unacknowledged rumor to another neighbor, inst
   const [node, reachable] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
   await node.addPeers(Array.from({ length: 100 }, (_, at) => `127.0.0.${at + 2}:9`));
   const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`);
-  for (const text of texts) node.broadcast(chat(text));
+  for (const text of texts) await node.broadcast(chat(text));
   await expect.poll(() => chatsOf(reachable)).toEqual(texts);
 });
 
 test('numbers above 2^53 keep their exact digits when a message is relayed', async () => {
   const [first, , last] = await openLine();
   const text = '{"Type":"chat","Payload":{"Message":"hi","Number":18446744073709551615,"Ratio":1.10}}';
-  first.broadcast(parseJson(text) as JsonMessage);
+  await first.broadcast(parseJson(text) as JsonMessage);
   await expect.poll(() => last.processed.map(formatJson)).toContain(text);
 });
 
 test('only the recipients of a private message process its contents', async () => {
   const [first, second, third] = await openLine();
-  first.broadcast({ Type: 'private', Payload: { Recipients: { [third.address]: {} }, Msg: chat('psst') } });
+  await first.broadcast({ Type: 'private', Payload: { Recipients: { [third.address]: {} }, Msg: chat('psst') } });
   await expect.poll(() => chatsOf(third)).toEqual(['psst']);
   expect(newestAt(third)).toMatchObject({ kind: 'private', origin: first.address, text: 'psst' });
   expect(second.processed.map(({ Type }) => Type)).toContain('private');
@@ -223,7 +223,7 @@ test.each([
   const [node, other] = await openLine();
   sendText(other, text);
   for (const address of [UNUSED_ADDRESS, '[::1]:5']) sendPacket(other, text, { Source: address, RelayedBy: address });
-  node.broadcast(chat('after it'));
+  await node.broadcast(chat('after it'));
   await expect.poll(() => chatsOf(other)).toEqual(['after it']);
 });
 

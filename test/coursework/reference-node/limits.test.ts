@@ -76,12 +76,25 @@ const chat = (Message: string): JsonMessage => ({ Type: 'chat', Payload: { Messa
 const range = <T>(length: number, item: (at: number) => T) => Array.from({ length }, (_, at) => item(at));
 const searchFor = (Pattern: string, Budget = 1) => ({ RequestID: Pattern.slice(0, 9), Origin: PEER, Pattern, Budget });
 
+test('a broadcast waits while the backlog is full', async () => {
+  const { node, deliver } = await open();
+  const core = node.core.query((each) => each);
+  const isFull = vi.spyOn(core, 'hasFullBacklog', 'get').mockReturnValue(true);
+  const waiting = node.broadcast(chat('late'));
+  await flush();
+  expect(core.log.end).toBe(0);
+  isFull.mockRestore();
+  deliver('status', {});
+  await waiting;
+  expect(core.log.end).toBe(1);
+});
+
 describe('amplification limit', () => {
   test.each(['status', 'ack', 'searchrequest', 'datarequest'])(
     'a forged %s makes the node send the named address at most three times as many bytes',
     async (type) => {
       const { node, deliver, bytesTo, reached } = await open();
-      for (let at = 0; at < 20; at++) node.broadcast(chat('x'.repeat(2_000)));
+      for (let at = 0; at < 20; at++) await node.broadcast(chat('x'.repeat(2_000)));
       const Key = node.files.upload(Buffer.alloc(1_000_000));
       node.files.tag('file', Key);
       const victim = '127.0.0.1:9';
@@ -99,7 +112,7 @@ describe('amplification limit', () => {
 
   test('only an ack that echoes the packet ID of a rumor validates an address', async () => {
     const { node, deliver, sent } = await open();
-    node.broadcast(chat('hi'));
+    await node.broadcast(chat('hi'));
     const isReachable = () => {
       node.unicast(UNVALIDATED, chat('x'.repeat(8_000)), UNVALIDATED);
       return sent('chat', UNVALIDATED).length > 0;
@@ -119,7 +132,7 @@ describe('amplification limit', () => {
 
   test('a neighbor that sends from another port receives a whole burst of rumors after its first ack', async () => {
     const { node, deliver, sent } = await open();
-    for (let at = 0; at < 10; at++) node.broadcast(chat('hi'));
+    for (let at = 0; at < 10; at++) await node.broadcast(chat('hi'));
     const header = { Source: UNVALIDATED, from: '192.0.2.3:5000' };
     deliver('status', {}, header);
     await flush();
