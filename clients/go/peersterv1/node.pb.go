@@ -1874,8 +1874,8 @@ type SendMessageRequest struct {
 	// rumors. With membership, a node can rely on `minNeighbors` + 1 replicas (5 by default), and confirms at most
 	// `maxNeighbors` + 1 (8 by default), however large the cluster is.
 	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
-	// replicas. If unset, the call waits until its deadline.
+	// Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
+	// wait for `min_replicas` replicas. If unset, the call waits until its deadline.
 	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// The payload of a binary message, 1 to 8,192 arbitrary bytes. Requires a cluster, and cannot be combined with
 	// `destination`.
@@ -2057,8 +2057,8 @@ type BatchSendMessagesRequest struct {
 	// Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
 	// and its direct peers. If 0 or 1, the call does not wait for peers.
 	MinReplicas uint32 `protobuf:"varint,3,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
-	// Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
-	// replicas. If unset, the call waits until its deadline.
+	// Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
+	// wait for `min_replicas` replicas. If unset, the call waits until its deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,4,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -127,6 +127,9 @@ type NetworkServiceClient interface {
 	AddNodes(ctx context.Context, in *AddNodesRequest, opts ...grpc.CallOption) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//
+	// With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+	// stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+	//
 	// The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
 	RemoveNodes(ctx context.Context, in *RemoveNodesRequest, opts ...grpc.CallOption) (*RemoveNodesResponse, error)
 	// Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
@@ -633,6 +636,9 @@ type NetworkServiceServer interface {
 	//     custom strategy.
 	AddNodes(context.Context, *AddNodesRequest) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
+	//
+	// With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+	// stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
 	//
 	// The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
 	RemoveNodes(context.Context, *RemoveNodesRequest) (*RemoveNodesResponse, error)

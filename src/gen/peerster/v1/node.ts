@@ -1026,8 +1026,8 @@ export interface SendMessageRequest {
    */
   minReplicas: number;
   /**
-   * Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
-   * replicas. If unset, the call waits until its deadline.
+   * Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
+   * wait for `min_replicas` replicas. If unset, the call waits until its deadline.
    */
   timeout:
     | Duration
@@ -1082,8 +1082,8 @@ export interface BatchSendMessagesRequest {
    */
   minReplicas: number;
   /**
-   * Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
-   * replicas. If unset, the call waits until its deadline.
+   * Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
+   * wait for `min_replicas` replicas. If unset, the call waits until its deadline.
    */
   timeout: Duration | undefined;
 }
@@ -11602,8 +11602,11 @@ export const NodeServiceDefinition = {
      * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
      *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-     *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+     *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+     *   `backlogCount`, `retryAfterSeconds`.
+     * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+     *   when the stop began, the error has the metadata `replicaCount` and `id`.
      * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
      *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
      *   `replicaCount`, `id`.
@@ -11639,8 +11642,11 @@ export const NodeServiceDefinition = {
      *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
      * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
      *   that would have no ID.
-     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-     *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+     * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+     *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+     *   `backlogCount`, `retryAfterSeconds`.
+     * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+     *   when the stop began, the error has the metadata `replicaCount` and `id`.
      * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
      *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
      *   `replicaCount`, and `id`, the ID of the last message.
@@ -12123,8 +12129,11 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+   *   `backlogCount`, `retryAfterSeconds`.
+   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+   *   when the stop began, the error has the metadata `replicaCount` and `id`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, `id`.
@@ -12156,8 +12165,11 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+   *   `backlogCount`, `retryAfterSeconds`.
+   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+   *   when the stop began, the error has the metadata `replicaCount` and `id`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, and `id`, the ID of the last message.
@@ -12528,8 +12540,11 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+   *   `backlogCount`, `retryAfterSeconds`.
+   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+   *   when the stop began, the error has the metadata `replicaCount` and `id`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, `id`.
@@ -12561,8 +12576,11 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    *   the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
    * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
    *   that would have no ID.
-   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-   *   published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+   * - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+   *   timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+   *   `backlogCount`, `retryAfterSeconds`.
+   * - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+   *   when the stop began, the error has the metadata `replicaCount` and `id`.
    * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
    *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
    *   `replicaCount`, and `id`, the ID of the last message.

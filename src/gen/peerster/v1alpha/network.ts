@@ -16739,6 +16739,9 @@ export const NetworkServiceDefinition = {
     /**
      * Stops nodes and permanently removes them from the network.
      *
+     * With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+     * stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+     *
      * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
      */
     removeNodes: {
@@ -17147,6 +17150,9 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
    * Stops nodes and permanently removes them from the network.
    *
+   * With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+   * stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+   *
    * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
    */
   removeNodes(
@@ -17438,6 +17444,9 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   addNodes(request: DeepPartial<AddNodesRequest>, options?: CallOptions & CallOptionsExt): Promise<AddNodesResponse>;
   /**
    * Stops nodes and permanently removes them from the network.
+   *
+   * With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+   * stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
    *
    * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
    */

@@ -1064,8 +1064,8 @@ class SendMessageRequest(google.protobuf.message.Message):
     """
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
-        replicas. If unset, the call waits until its deadline.
+        """Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
+        wait for `min_replicas` replicas. If unset, the call waits until its deadline.
         """
 
     def __init__(
@@ -1152,8 +1152,8 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
 
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
-        """Optional. The maximum time to wait while the backlog is full, and then the maximum time to wait for `min_replicas`
-        replicas. If unset, the call waits until its deadline.
+        """Optional. The maximum time to wait while the backlog is full or the disk is behind, and then the maximum time to
+        wait for `min_replicas` replicas. If unset, the call waits until its deadline.
         """
 
     def __init__(

@@ -95,8 +95,11 @@ class NodeServiceStub:
     - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
       the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-      published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+      timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+      `backlogCount`, `retryAfterSeconds`.
+    - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+      when the stop began, the error has the metadata `replicaCount` and `id`.
     - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
       still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
       `replicaCount`, `id`.
@@ -128,8 +131,11 @@ class NodeServiceStub:
       the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
       that would have no ID.
-    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-      published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+      timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+      `backlogCount`, `retryAfterSeconds`.
+    - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+      when the stop began, the error has the metadata `replicaCount` and `id`.
     - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
       still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
       `replicaCount`, and `id`, the ID of the last message.
@@ -524,8 +530,11 @@ class NodeServiceAsyncStub:
     - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
       the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-      published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+      timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+      `backlogCount`, `retryAfterSeconds`.
+    - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+      when the stop began, the error has the metadata `replicaCount` and `id`.
     - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
       still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
       `replicaCount`, `id`.
@@ -557,8 +566,11 @@ class NodeServiceAsyncStub:
       the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
       that would have no ID.
-    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-      published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+    - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+      timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+      `backlogCount`, `retryAfterSeconds`.
+    - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+      when the stop began, the error has the metadata `replicaCount` and `id`.
     - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
       still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
       `replicaCount`, and `id`, the ID of the last message.
@@ -957,8 +969,11 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - UNAVAILABLE (REPLICAS_UNAVAILABLE): The node is in a cluster, and had too few neighbors for `min_replicas` until
           the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
-        - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-          published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+        - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+          timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+          `backlogCount`, `retryAfterSeconds`.
+        - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+          when the stop began, the error has the metadata `replicaCount` and `id`.
         - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
           still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
           `replicaCount`, `id`.
@@ -992,8 +1007,11 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
           the timeout or the deadline. Nothing was published, so the call is safe to retry. Metadata: `peerCount`.
         - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has too few rumor IDs left. Metadata: `index`, the first message
           that would have no ID.
-        - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full until the timeout or the deadline, and nothing was
-          published. Retry after the delay in the google.rpc.RetryInfo. Metadata: `backlogCount`, `retryAfterSeconds`.
+        - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
+          timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
+          `backlogCount`, `retryAfterSeconds`.
+        - UNAVAILABLE (CLOSED): The node is stopping. If the call had already published and was waiting for `min_replicas`
+          when the stop began, the error has the metadata `replicaCount` and `id`.
         - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the whole batch in time. The batch was
           still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
           `replicaCount`, and `id`, the ID of the last message.

@@ -262,6 +262,9 @@ class NetworkServiceServicer(object):
     def RemoveNodes(self, request, context):
         """Stops nodes and permanently removes them from the network.
 
+        With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+        stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+
         The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

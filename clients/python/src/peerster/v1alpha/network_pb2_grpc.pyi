@@ -126,6 +126,9 @@ class NetworkServiceStub:
     ]
     """Stops nodes and permanently removes them from the network.
 
+    With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+    stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+
     The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
     """
 
@@ -459,6 +462,9 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.RemoveNodesResponse,
     ]
     """Stops nodes and permanently removes them from the network.
+
+    With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+    stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
 
     The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
     """
@@ -809,6 +815,9 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.RemoveNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RemoveNodesResponse]]:
         """Stops nodes and permanently removes them from the network.
+
+        With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+        stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
 
         The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
         """

@@ -5346,6 +5346,9 @@ export const NetworkService: GenService<{
   /**
    * Stops nodes and permanently removes them from the network.
    *
+   * With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
+   * stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+   *
    * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.RemoveNodes
