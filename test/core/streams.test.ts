@@ -52,8 +52,8 @@ describe('the receiver of a stream', () => {
 });
 
 describe('the sender of a stream', () => {
-  /** Returns a node that has offered a backlog of 100 rumors of 1 kB to `b`, and the checkpoint with the offer. */
-  function offerBacklog() {
+  /** Returns a node that has offered 100 rumors of 1 kB to `b`, and the checkpoint with the offer. */
+  function offerRumors() {
     const rumors = Array.from({ length: 100 }, (_, index) => rumor('Ann', index + 1, 'x'.repeat(1_000)));
     const node = new NodeHarness({ peers: [a], settings: { extensions: true } }).receive(a, ...rumors);
     const sent = node.clear().receive(b, EMPTY_VECTOR).takeSent();
@@ -73,19 +73,19 @@ describe('the sender of a stream', () => {
   }
 
   test('waits for a grant, and then sends the initial window from the ID that the neighbor wants', () => {
-    const { node, sent, number } = offerBacklog();
+    const { node, sent, number } = offerRumors();
     expect(idsOf(sent)).toEqual([]);
     expect(idsOf(report(node, number, entry(41)))).toEqual(Array.from({ length: 12 }, (_, index) => 41 + index));
   });
 
   test('sends nothing after a refusal or a report that matches no checkpoint', () => {
-    const { node, number } = offerBacklog();
+    const { node, number } = offerRumors();
     expect(idsOf(report(node, number + 1, entry(1)))).toEqual([]);
     expect(idsOf(report(node, number, { ...entry(1), isRefused: true }))).toEqual([]);
   });
 
   test('stops asking a neighbor that never answers', () => {
-    const { node } = offerBacklog();
+    const { node } = offerRumors();
     expect(node.wait(10_000).takePackets('checkpoint').length).toBeLessThan(10);
     expect(node.wait(60_000).takePackets('checkpoint')).toEqual([]);
   });

@@ -81,7 +81,7 @@ export class Delivery {
    * @returns Whether the rumor was sent now.
    */
   offer(rumor: Rumor, to: Peer, isNew = true): boolean {
-    return this.sender.offer(rumor, to, isNew, this.streamReceiver?.isBacklog(rumor) === true);
+    return this.sender.offer(rumor, to, isNew, this.streamReceiver?.wasStreamed(rumor) === true);
   }
 
   /** Offers a rumor to the first `MAX_OFFERED_PEERS` peers, so that it is replicated quickly. */
@@ -166,7 +166,7 @@ export class Delivery {
     this.sender.sendMissing(session);
   }
 
-  /** Sends the acknowledgments of the rumors that arrived during this event-loop iteration, and then the backlogs. */
+  /** Sends the acknowledgments of the rumors that arrived during this event-loop iteration, and then the streams. */
   endIteration(): void {
     this.acknowledgments.endIteration();
     this.sender.flushStreams();
@@ -301,11 +301,11 @@ export class Delivery {
     const { peers, context } = this.parts;
     const isRestricted = this.sender.sessionCount > MAX_UNRESTRICTED_SESSIONS || peers.isUnvalidated(session.peer);
     const capacity = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
-    const isBacklog = this.sender.canStream(session.peer) && this.exceedsWindow(session, behind);
+    const needsStream = this.sender.canStream(session.peer) && this.exceedsWindow(session, behind);
     let isStreaming = false;
     const enqueue = ({ origin, from }: Gap): void => {
       if (policy?.isServed(origin, session.peer)) return;
-      if (isBacklog || this.sender.streams?.get(session.peer)?.endOf(origin)) {
+      if (needsStream || this.sender.streams?.get(session.peer)?.endOf(origin)) {
         isStreaming = true;
         return this.sender.stream(session, origin, from, origin.nextId, 'repair');
       }

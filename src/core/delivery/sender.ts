@@ -6,8 +6,8 @@
 // rumors are outstanding, the first rumor in flight is retransmitted after a timeout that is based on the round-trip
 // time. After `ackTimeout`, the rumor is abandoned, and the strategy decides whether to send it to another peer.
 //
-// A Peerster neighbor's window is `INITIAL_WINDOW_BYTES`. A backlog that exceeds this window is not queued here, but
-// is handed to a `Stream`, which has congestion control.
+// A Peerster neighbor's window is `INITIAL_WINDOW_BYTES`. Rumors that exceed this window are not queued here, but
+// are handed to a `Stream`, which has congestion control.
 //
 // Invariant: a rumor in flight is not resent to the same peer before its retransmission is due. The exceptions use
 // `sendImmediately`: rumors from custom strategies and messages that replace route rumors.
@@ -24,13 +24,13 @@ import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import { endOfSendableRange, probeUnvalidatedPeer } from './statuses.js';
-import { type BacklogCause, Stream, type StreamListener } from './stream.js';
+import { type StreamCause, Stream, type StreamListener } from './stream.js';
 
 /** The callbacks through which the delivery layer consults the dissemination strategy. */
 export interface DeliveryListener {
   /** Called when a peer has not acknowledged a rumor within `ackTimeout`. */
   onTimeout?(rumor: Rumor, peer: Peer): void;
-  /** Called when a peer has received the backlog of a stream, which ended with `rumor`. */
+  /** Called when a peer has received the rumors of a stream, which ended with `rumor`. */
   onStreamed?(rumor: Rumor, peer: Peer): void;
   /**
    * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
@@ -53,7 +53,7 @@ export class Sender implements Timer, StreamListener {
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount = 0;
   readonly load = new LoadMeter();
-  /** The streams by peer, or undefined if this node has never had a backlog. */
+  /** The streams by peer, or undefined if this node has never opened a stream. */
   streams: Map<Peer, Stream> | undefined;
   private catchUpPacer: Pacer | undefined;
   private redundantPacer: Pacer | undefined;
@@ -125,13 +125,13 @@ export class Sender implements Timer, StreamListener {
 
   // Streams.
 
-  /** Returns whether a peer can receive a backlog as a stream. */
+  /** Returns whether a peer can receive rumors in a stream. */
   canStream(peer: Peer): boolean {
     return this.parts.peers.hasCapability(peer, Capability.streams) && !this.parts.peers.isUnvalidated(peer);
   }
 
   /** Hands an origin's rumors from `from` up to `to` to the peer's stream, which is opened if necessary. */
-  stream(session: Session, origin: Origin, from: number, to: number, cause: BacklogCause): void {
+  stream(session: Session, origin: Origin, from: number, to: number, cause: StreamCause): void {
     const { peer } = session;
     let stream = this.streams?.get(peer);
     if (stream === undefined) {
@@ -162,8 +162,8 @@ export class Sender implements Timer, StreamListener {
 
   // Sending rumors.
 
-  /** See `Delivery.offer`. `isBacklog` means that a stream has delivered the rumor to this node. */
-  offer(rumor: Rumor, to: Peer, isNew: boolean, isBacklog: boolean): boolean {
+  /** See `Delivery.offer`. `wasStreamed` means that a stream has delivered the rumor to this node. */
+  offer(rumor: Rumor, to: Peer, isNew: boolean, wasStreamed: boolean): boolean {
     const { context, rumors, settings } = this.parts;
     const origin = rumors.find(rumor.origin);
     const session = origin && this.open(to);
@@ -174,14 +174,14 @@ export class Sender implements Timer, StreamListener {
     if ((nextId > rumor.id || (!isNew && this.isKnownToHave(to, rumor))) && !this.allowsRedundant()) return false;
     const stream = this.streams?.get(to);
     if (rumor.id >= nextId && rumor.id < (stream?.endOf(origin) ?? 0)) return false;
-    const isBehindBacklog =
-      rumor.id >= nextId && (isBacklog ? this.canStream(to) : stream?.hasBacklog(origin) === true);
-    if (isBehindBacklog || !(isNew ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
+    const mustFollowStream =
+      rumor.id >= nextId && (wasStreamed ? this.canStream(to) : stream?.hasUnsent(origin) === true);
+    if (mustFollowStream || !(isNew ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
       // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
       // timeout. The peer's next Status will reveal what it is missing.
-      if (nextId > rumor.id || (session.state === 'silent' && !isBehindBacklog)) return false;
+      if (nextId > rumor.id || (session.state === 'silent' && !mustFollowStream)) return false;
       if (!this.canStream(to)) session.enqueue(origin, true);
-      else if (isNew) this.stream(session, origin, nextId, rumor.id + 1, isBacklog ? 'relay' : 'push');
+      else if (isNew) this.stream(session, origin, nextId, rumor.id + 1, wasStreamed ? 'relay' : 'push');
       return false;
     }
     const isSent = isNew ? this.monger(session, origin, rumor) : this.send(session, origin, rumor);
@@ -442,7 +442,7 @@ export class Sender implements Timer, StreamListener {
     session.probeCount++;
     for (const { origin, inFlight } of session.transfers.values()) {
       const [first] = inFlight;
-      // A stream finds out by itself whether the rumors before its backlog have arrived.
+      // A stream finds out by itself whether the rumors before its first rumor have arrived.
       if (first === undefined || this.streams?.get(session.peer)?.endOf(origin)) continue;
       if (first.sentAt < now) this.monger(session, origin, first.rumor);
       return;

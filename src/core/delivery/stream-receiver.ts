@@ -1,6 +1,6 @@
 // Answers the checkpoints of streams (see stream.ts), and chooses the one neighbor that may stream each origin.
 //
-// Several neighbors often have the backlog that a node is missing. The first neighbor to ask becomes the origin's
+// Several neighbors often have the rumors that a node is missing. The first neighbor to ask becomes the origin's
 // supplier, and the others are refused for as long as the supplier has more rumors and this node makes progress. During
 // a long transfer, each refused neighbor gets a trial, and the fastest one keeps the role.
 
@@ -33,7 +33,7 @@ interface Supplier {
   /** This node's next ID, which has not changed since `progressAt`. */
   nextId: number;
   progressAt: number;
-  /** The rates of the earlier suppliers of this backlog, in rumors per millisecond. */
+  /** The rates of the earlier suppliers of this transfer, in rumors per millisecond. */
   readonly rates: Map<Peer, number>;
 }
 
@@ -66,8 +66,8 @@ export class StreamReceiver {
     return supplier !== undefined && !this.isStalled(supplier);
   }
 
-  /** Returns whether a rumor belongs to the latest backlog that a neighbor has streamed to this node. */
-  isBacklog({ origin, id }: Rumor): boolean {
+  /** Returns whether a rumor belongs to the latest range that a neighbor has streamed to this node. */
+  wasStreamed({ origin, id }: Rumor): boolean {
     return id < (this.suppliers.get(origin)?.end ?? 0);
   }
 

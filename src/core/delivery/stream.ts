@@ -1,8 +1,8 @@
-// Sends a backlog of rumors to one Peerster neighbor under congestion control. See "Streams" in
+// Sends many rumors to one Peerster neighbor under congestion control. See "Streams" in
 // docs/reference/protocol.md. stream-receiver.ts is the other end.
 //
 // Most neighbors never need a stream: sender.ts sends rumors directly while they fit in the initial window. A stream
-// keeps a `Cursor` for each origin with a backlog, and records what it has sent as `Span`s of consecutive IDs.
+// keeps a `Cursor` for each origin that it sends, and records what it has sent as `Span`s of consecutive IDs.
 //
 // The stream follows its rumors with numbered checkpoints. A checkpoint lists spans, and the neighbor immediately
 // reports which of those IDs it is missing, as with POLL and STAT in SSCOP (ITU-T Q.2110). Each report therefore yields
@@ -10,7 +10,7 @@
 // repaired by another checkpoint.
 //
 // A report also grants or refuses each origin, because the neighbor takes an origin from one node at a time. See
-// `BacklogCause` for when a cursor waits for its first grant.
+// `StreamCause` for when a cursor waits for its first grant.
 //
 // Invariant: each unresolved span is in `unlisted` or in an unanswered checkpoint, and the congestion controller's
 // `bytesInFlight` is the sum of their sizes.
@@ -49,7 +49,7 @@ const MIN_PAUSE_MS = 25;
 /** Time without any progress after which a cursor or a stream is abandoned, as a multiple of `ackTimeout`. */
 const IDLE_TIMEOUT_FACTOR = 5;
 
-/** The backlog of one origin. Times are monotonic milliseconds. */
+/** The progress of sending one origin. Times are monotonic milliseconds. */
 class Cursor {
   /** The neighbor's next ID according to its last report, or its last Status before that. */
   peerNextId: number;
@@ -72,7 +72,7 @@ class Cursor {
     public next: number,
     /** The ID after the last rumor to send. */
     public end: number,
-    /** Time at which `peerNextId` last changed, or at which the backlog began. */
+    /** Time at which `peerNextId` last changed, or at which the cursor started. */
     public progressAt: number,
   ) {
     this.peerNextId = next;
@@ -113,20 +113,20 @@ interface UnansweredCheckpoint {
  * - `relay`: A new rumor has arrived in another stream. The neighbor may have the rumor already, or fetch it elsewhere.
  * - `repair`: The neighbor's Status shows a gap. The origin may have to wait for a free cursor.
  */
-export type BacklogCause = 'push' | 'relay' | 'repair';
+export type StreamCause = 'push' | 'relay' | 'repair';
 
 export interface StreamListener {
-  /** Called when the neighbor has received an origin's whole backlog. `rumor` is the last rumor of the backlog. */
+  /** Called when the neighbor has received all streamed rumors of an origin. `rumor` is the last of them. */
   onCompleted(rumor: Rumor, peer: Peer): void;
   onRetransmitted(): void;
   /** Returns the size of a rumor without the headers, which it shares with the other rumors of its bundle. */
   sizeOf(rumor: Rumor): number;
 }
 
-/** The backlog of rumors for one neighbor. `flush` does the sending, at the end of each event-loop iteration. */
+/** The stream of rumors to one neighbor. `flush` does the sending, at the end of each event-loop iteration. */
 export class Stream implements Timer {
   private readonly cursors = new Map<Origin, Cursor>();
-  /** The backlogs that start once there are fewer than `MAX_CHECKPOINT_ENTRIES` cursors. */
+  /** The ranges that start once there are fewer than `MAX_CHECKPOINT_ENTRIES` cursors. */
   private readonly waiting = new Map<Origin, IdRange>();
   /** The spans that the next checkpoint must list, and the size of the new ones among them. */
   private unlisted: Span[] = [];
@@ -152,10 +152,10 @@ export class Stream implements Timer {
     this.congestion = new CongestionController(this.rtt);
   }
 
-  // The backlog.
+  // The rumors to send.
 
-  /** Adds the IDs from `from` up to `to` to an origin's backlog. */
-  add(origin: Origin, from: number, to: number, cause: BacklogCause): void {
+  /** Adds the IDs from `from` up to `to` to the rumors that are sent for an origin. */
+  add(origin: Origin, from: number, to: number, cause: StreamCause): void {
     const { context, settings } = this.parts;
     const { now } = context;
     if (this.unanswered.length === 0) this.usedAt = now;
@@ -178,7 +178,7 @@ export class Stream implements Timer {
   }
 
   /** Returns whether rumors of an origin are waiting to be sent, so that later rumors must follow them. */
-  hasBacklog(origin: Origin): boolean {
+  hasUnsent(origin: Origin): boolean {
     return this.cursors.get(origin)?.hasUnsent ?? this.waiting.has(origin);
   }
 
@@ -188,7 +188,7 @@ export class Stream implements Timer {
     return cursor === undefined ? (this.waiting.get(origin)?.to ?? 0) : cursor.isDone ? 0 : cursor.end;
   }
 
-  /** Discards an origin's backlog. */
+  /** Stops sending an origin. */
   remove(origin: Origin): void {
     this.waiting.delete(origin);
     for (const span of this.cursors.get(origin)?.spans ?? []) {
@@ -212,7 +212,7 @@ export class Stream implements Timer {
     let wakeAt = abandonAt;
     for (const cursor of [...this.cursors.values()]) {
       if (!cursor.hasUnsent || now >= cursor.grantedUntil) continue;
-      wakeAt = Math.min(wakeAt, this.sendBacklog(cursor));
+      wakeAt = Math.min(wakeAt, this.sendUnsent(cursor));
       if (this.congestion.readyAt <= now) continue;
       // The other origins go first next time.
       if (this.cursors.delete(cursor.origin)) this.cursors.set(cursor.origin, cursor);
@@ -243,7 +243,7 @@ export class Stream implements Timer {
   }
 
   /** Sends lost rumors and then new ones. Returns the time at which to try again if a rumor is still on disk. */
-  private sendBacklog(cursor: Cursor): number {
+  private sendUnsent(cursor: Cursor): number {
     const { now } = this.parts.context;
     const { origin } = cursor;
     const direct = this.parts.peers.find(this.peer)?.session?.transfers.get(origin);

@@ -191,7 +191,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /**
    * Announces a rumor without sending it. The announcement is normally batched. It is sent immediately if the neighbor
-   * has stated no preference, because this node may be its only source, but not for every rumor of a backlog.
+   * has stated no preference, because this node may be its only source, but not for every rumor of a stream.
    */
   private pushLazily(origin: Origin, link: TreeLink): void {
     if (link.subscriptions[origin.slot] === undefined && !this.delivery.isSupplied(origin.name))
@@ -290,7 +290,7 @@ export class Tree implements Dissemination, StatusPolicy {
    * could have delivered rumor `id`.
    */
   private considerParent(origin: Origin, id: number, peer: Peer, at: number): void {
-    // A trial would duplicate the backlog that a stream is delivering.
+    // A trial would duplicate the rumors that a stream is delivering.
     if (this.delivery.isSupplied(origin.name)) return;
     const branch = this.branchOf(origin);
     this.announceTrial(origin.name, branch.compare(id, peer, at));

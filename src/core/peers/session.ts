@@ -211,7 +211,7 @@ export class Session {
     this.filterQueue(() => false);
   }
 
-  /** Removes an origin from the send queue, because a stream has taken over its backlog. */
+  /** Removes an origin from the send queue, because a stream has taken over its rumors. */
   dequeue(origin: Origin): void {
     if (this.transfers.get(origin)?.isQueued) this.filterQueue((transfer) => transfer.origin !== origin);
   }
