@@ -145,7 +145,6 @@ function countFailures(members, killed) {
   return changes.filter(({ name, state }) => state === 'failed' && name !== killed?.name).length;
 }
 
-/** Returns the traffic in this network namespace. The bytes include IP, UDP and TCP headers, but no link layer. */
 /** Makes the members that start from now on behave as if `net.core.rmem_max`, which is not per namespace, had its default. */
 function useDefaultSocketBuffers() {
   writeFileSync(
@@ -188,6 +187,7 @@ async function measureTransfer({ count, messageBytes, megabitsPerSecond }, prepa
   };
 }
 
+/** Returns the traffic in this network namespace. The bytes include IP, UDP and TCP headers, but no link layer. */
 function readLoopbackCounters() {
   const [, bytes, packets] = /\blo: *(\d+) +(\d+)/.exec(readFileSync('/proc/net/dev', 'utf8')) ?? [];
   return { bytes: Number(bytes), packets: Number(packets) };
