@@ -1,5 +1,6 @@
 // The rumors that have arrived before earlier rumors of their origin.
 
+import { hasEpoch } from '../protocol/epoch.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import { isSameRumor, messageSize, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
@@ -9,6 +10,11 @@ import type { Peer } from '../protocol/peer.js';
  * should have retransmitted it.
  */
 const MAX_BUFFER_AGE_MS = 1_000;
+/**
+ * Factor by which the rumors of an origin with an epoch are kept longer. Such an origin never reuses an ID, and a
+ * retransmission can take several seconds on a long or slow path.
+ */
+const EPOCH_AGE_FACTOR = 30;
 
 /** Approximate memory use of a buffered rumor without its content, in bytes. */
 const RUMOR_OVERHEAD_BYTES = 128;
@@ -52,7 +58,7 @@ export class ReorderBuffer {
   /** Returns a buffered rumor that has not expired. */
   get(origin: string, id: number, now: number): Rumor | undefined {
     const buffered = this.byOrigin.get(origin)?.get(id);
-    return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered.rumor : undefined;
+    return buffered !== undefined && !this.hasExpired(buffered, now) ? buffered.rumor : undefined;
   }
 
   /** Adds a rumor. If older rumors had to be evicted, returns the limit that required the eviction. */
@@ -79,7 +85,7 @@ export class ReorderBuffer {
   take(origin: string, id: number, now: number): BufferedRumor | undefined {
     const buffered = this.byOrigin.get(origin)?.get(id);
     this.remove(buffered);
-    return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered : undefined;
+    return buffered !== undefined && !this.hasExpired(buffered, now) ? buffered : undefined;
   }
 
   /** Removes and returns an origin's rumors whose IDs are below `end`. */
@@ -87,6 +93,10 @@ export class ReorderBuffer {
     const removed = [...(this.byOrigin.get(origin)?.values() ?? [])].filter(({ rumor }) => rumor.id < end);
     for (const buffered of removed) this.remove(buffered);
     return removed.map(({ rumor }) => rumor);
+  }
+
+  private hasExpired({ rumor, at }: BufferedRumor, now: number): boolean {
+    return now - at > this.maxAgeMs * (hasEpoch(rumor.origin) ? EPOCH_AGE_FACTOR : 1);
   }
 
   private remove(buffered: BufferedRumor | undefined): void {
