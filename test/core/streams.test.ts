@@ -44,6 +44,33 @@ describe('the receiver of a stream', () => {
     expect(ask(node.wait(DEFAULT_SETTINGS.ackTimeout), b, entry(100))?.isRefused).toBe(false);
   });
 
+  test('waits longer for a supplier whose rumors have been arriving slowly', () => {
+    const node = createNode();
+    const { ackTimeout } = DEFAULT_SETTINGS;
+    ask(node, a, entry(3));
+    ask(node.wait(1.3 * ackTimeout).receive(a, rumor('Ann', 1, 'x')), a, entry(3));
+    expect(ask(node.wait(1.3 * ackTimeout), b, entry(3))?.isRefused).toBe(true);
+    expect(ask(node.wait(1.5 * ackTimeout), b, entry(3))?.isRefused).toBe(false);
+  });
+
+  test('does not let an untrusted peer exclude a configured peer', () => {
+    const node = new NodeHarness({ peers: [a], settings: { extensions: true, amplificationLimit: 0 } });
+    const untrusted = peer(3);
+    expect(ask(node, untrusted, entry(1_000_000))?.isRefused).toBe(false);
+    expect(ask(node, a, entry(100))?.isRefused).toBe(false);
+    expect(ask(node, untrusted, entry(1_000_000))?.isRefused).toBe(true);
+  });
+
+  test('limits the rate of lookups for each neighbor', () => {
+    const node = createNode();
+    const large = entry(100, [1, MAX_CHECKPOINT_IDS + 1]);
+    const reports = Array.from({ length: 100 }, () => ask(node, a, large));
+    expect(reports.filter((each) => each !== undefined).length).toBeLessThan(10);
+    expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'busy' }]);
+    expect(ask(node, b, large)).toBeDefined();
+    expect(ask(node.wait(20), a, large)).toBeDefined();
+  });
+
   test('drops a checkpoint that lists more IDs than it is willing to look up', () => {
     const node = createNode();
     expect(ask(node, a, entry(100, [1, MAX_CHECKPOINT_IDS + 2]))).toBeUndefined();
@@ -82,6 +109,16 @@ describe('the sender of a stream', () => {
     const { node, number } = offerRumors();
     expect(idsOf(report(node, number + 1, entry(1)))).toEqual([]);
     expect(idsOf(report(node, number, { ...entry(1), isRefused: true }))).toEqual([]);
+  });
+
+  test('resends a rumor once although a report lists it many times', () => {
+    const { node, number } = offerRumors();
+    const sent = [...report(node, number, entry(1)), ...node.wait(5).takeSent()];
+    const answer = entry(2, ...Array.from({ length: 50 }, () => [2, 3] as const));
+    const resent: number[] = [];
+    for (let last = sent; !resent.includes(2); resent.push(...idsOf(last)))
+      last = [...report(node, lastCheckpointOf(last).number, answer), ...node.wait(5).takeSent()];
+    expect(resent.filter((id) => id === 2)).toEqual([2]);
   });
 
   test('stops asking a neighbor that never answers', () => {

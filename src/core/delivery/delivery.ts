@@ -12,6 +12,7 @@ import { INITIAL_WINDOW_BYTES } from '../peers/congestion.js';
 import { type Neighbor, NeighborFlag } from '../peers/neighbor.js';
 import type { Session, Transfer } from '../peers/session.js';
 import type { Peer } from '../protocol/context.js';
+import type { DropReason } from '../protocol/events.js';
 import { Capability, type Checkpoint, type Rumor, type Status, type Want } from '../protocol/packet.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
@@ -140,8 +141,8 @@ export class Delivery {
   }
 
   /** See `StreamReceiver.onCheckpoint`. */
-  onCheckpoint(checkpoint: Checkpoint, from: Peer, isReady: (origin: string) => boolean): void {
-    (this.streamReceiver ??= new StreamReceiver(this.parts)).onCheckpoint(checkpoint, from, isReady);
+  onCheckpoint(checkpoint: Checkpoint, from: Peer, isReady: (origin: string) => boolean): DropReason | void {
+    return (this.streamReceiver ??= new StreamReceiver(this.parts)).onCheckpoint(checkpoint, from, isReady);
   }
 
   onCheckpointReport(report: Checkpoint, from: Peer): void {

@@ -5,6 +5,8 @@
 // a long transfer, each refused neighbor gets a trial, and the fastest one keeps the role.
 
 import { setBounded } from '../collections.js';
+import { Pacer } from '../peers/meters.js';
+import type { DropReason } from '../protocol/events.js';
 import {
   type Checkpoint,
   type CheckpointEntry,
@@ -21,6 +23,14 @@ const MAX_SUPPLIED_ORIGINS = 4_096;
 const TRIAL_MS = 2_000;
 /** Minimum remaining time of a transfer for which a change of supplier is worth a new slow start, in milliseconds. */
 const MIN_REMAINING_MS = 6_000;
+/**
+ * Rate at which one neighbor may have IDs looked up in the reorder buffer, and the time for which credit accumulates. A
+ * checkpoint of a few bytes can list thousands of IDs. IDs that this node has accepted need no lookup.
+ */
+const MAX_LOOKUPS_PER_SECOND = 1_000_000;
+const LOOKUP_BURST_MS = 100;
+/** Maximum time for which a supplier may make no progress, as a multiple of `ackTimeout`. */
+const MAX_STALL_FACTOR = 4;
 
 /** The neighbor that streams an origin's rumors to this node. Times are monotonic milliseconds. */
 interface Supplier {
@@ -33,6 +43,8 @@ interface Supplier {
   /** This node's next ID, which has not changed since `progressAt`. */
   nextId: number;
   progressAt: number;
+  /** The longest interval between two advances of `nextId` in this transfer. */
+  longestPause: number;
   /** The rates of the earlier suppliers of this transfer, in rumors per millisecond. */
   readonly rates: Map<Peer, number>;
 }
@@ -40,11 +52,16 @@ interface Supplier {
 /** The receiving end of all streams to one node. Created when the first checkpoint arrives. */
 export class StreamReceiver {
   private readonly suppliers = new Map<string, Supplier>();
+  private readonly lookupPacers = new WeakMap<Peer, Pacer>();
 
   constructor(private readonly parts: NodeComponents) {}
 
-  /** Reports which of the listed rumors are missing. `isReady` returns whether the node accepts an origin's rumors. */
-  onCheckpoint({ number, entries }: Checkpoint, from: Peer, isReady: (origin: string) => boolean): void {
+  /**
+   * Reports which of the listed rumors are missing, or returns the reason for dropping the checkpoint. `isReady` returns
+   * whether the node accepts an origin's rumors.
+   */
+  onCheckpoint({ number, entries }: Checkpoint, from: Peer, isReady: (origin: string) => boolean): DropReason | void {
+    if (!this.allowsLookups(entries, from)) return 'busy';
     const { context, rumors } = this.parts;
     let room = MAX_CHECKPOINT_RANGES;
     const answers = entries.map(({ origin, nextId: end, ranges }): CheckpointEntry => {
@@ -71,23 +88,39 @@ export class StreamReceiver {
     return id < (this.suppliers.get(origin)?.end ?? 0);
   }
 
+  /** Returns whether a neighbor is within its rate of lookups, and charges it for the entries if so. */
+  private allowsLookups(entries: readonly CheckpointEntry[], peer: Peer): boolean {
+    const { context, rumors } = this.parts;
+    const pacer = this.lookupPacers.get(peer) ?? new Pacer(MAX_LOOKUPS_PER_SECOND, LOOKUP_BURST_MS);
+    this.lookupPacers.set(peer, pacer);
+    if (!pacer.isReady(context.now)) return false;
+    for (const { origin, ranges } of entries) {
+      const firstId = rumors.firstWantedId(origin);
+      for (const { from, to } of ranges) pacer.spend(context.now, Math.max(0, to - Math.max(from, firstId)));
+    }
+    return true;
+  }
+
   private grant(origin: string, end: number, peer: Peer): boolean {
-    const { now } = this.parts.context;
-    const nextId = this.parts.rumors.nextIdOf(origin);
+    const { context, peers, rumors } = this.parts;
+    const { now } = context;
+    const nextId = rumors.nextIdOf(origin);
     const current = this.findSupplier(origin);
     if (current?.peer === peer) current.end = end;
     if (current?.peer === peer) return true;
     // A grant also covers the rumors that the neighbor receives later.
     if (end <= nextId) return (this.suppliers.get(origin)?.peer ?? peer) === peer;
-    const { rates = new Map<Peer, number>(), progressAt = now } = current ?? {};
-    if (current !== undefined && !this.isStalled(current)) {
+    const { rates = new Map<Peer, number>(), progressAt = now, longestPause = 0 } = current ?? {};
+    // Any host can claim to have an origin's rumors, so such a claim must not exclude a trusted neighbor.
+    const isPreferred = current !== undefined && peers.isTrusted(peer) && !peers.isTrusted(current.peer);
+    if (current !== undefined && !isPreferred && !this.isStalled(current)) {
       const rate = (nextId - current.firstId) / (now - current.since);
       const isLong = now - current.since >= TRIAL_MS && current.end - nextId >= rate * MIN_REMAINING_MS;
       if (!isLong || (rates.get(peer) ?? Number.POSITIVE_INFINITY) < 2 * rate) return false;
       rates.set(current.peer, rate);
     }
     // A new supplier inherits a stall, so that neighbors that send nothing cannot exclude the others by taking turns.
-    const supplier = { peer, end, since: now, firstId: nextId, nextId, progressAt, rates };
+    const supplier = { peer, end, since: now, firstId: nextId, nextId, progressAt, longestPause, rates };
     setBounded(this.suppliers, origin, supplier, MAX_SUPPLIED_ORIGINS);
     return true;
   }
@@ -99,12 +132,16 @@ export class StreamReceiver {
     if (supplier === undefined) return undefined;
     const nextId = rumors.nextIdOf(origin);
     if (nextId >= supplier.end || !peers.has(supplier.peer)) return undefined;
-    if (nextId !== supplier.nextId) Object.assign(supplier, { nextId, progressAt: context.now });
-    return supplier;
+    if (nextId === supplier.nextId) return supplier;
+    const longestPause = Math.max(supplier.longestPause, context.now - supplier.progressAt);
+    return Object.assign(supplier, { nextId, progressAt: context.now, longestPause });
   }
 
-  private isStalled({ progressAt }: Supplier): boolean {
-    return this.parts.context.now - progressAt >= this.parts.settings.ackTimeout;
+  /** The timeout follows the pace of the transfer, because one rumor can take longer than `ackTimeout` on a slow link. */
+  private isStalled({ progressAt, longestPause }: Supplier): boolean {
+    const { context, settings } = this.parts;
+    const timeout = Math.min(Math.max(settings.ackTimeout, 2 * longestPause), MAX_STALL_FACTOR * settings.ackTimeout);
+    return context.now - progressAt >= timeout;
   }
 }
 

@@ -34,6 +34,10 @@ import { endOfSendableRange, offerHistory } from './statuses.js';
 
 /** Maximum number of origins that wait for a cursor. Further origins are added after the neighbor's next Status. */
 const MAX_WAITING_ORIGINS = 4_096;
+/** Number of congestion windows that the unsent rumors of the cursors may fill before further origins have to wait. */
+const ADMITTED_WINDOWS = 4;
+/** Size that is assumed for a rumor that is not in memory. */
+const ASSUMED_RUMOR_BYTES = 200;
 /** Minimum number of bytes between two checkpoints. With a large window, there are four checkpoints per window. */
 const MIN_CHECKPOINT_BYTES = 6_000;
 /** Maximum number of IDs in one span, so that a checkpoint has room for several spans. */
@@ -126,7 +130,7 @@ export interface StreamListener {
 /** The stream of rumors to one neighbor. `flush` does the sending, at the end of each event-loop iteration. */
 export class Stream implements Timer {
   private readonly cursors = new Map<Origin, Cursor>();
-  /** The ranges that start once there are fewer than `MAX_CHECKPOINT_ENTRIES` cursors. */
+  /** The ranges that wait for a cursor (see `admitWaiting`). */
   private readonly waiting = new Map<Origin, IdRange>();
   /** The spans that the next checkpoint must list, and the size of the new ones among them. */
   private unlisted: Span[] = [];
@@ -232,14 +236,31 @@ export class Stream implements Timer {
     return IDLE_TIMEOUT_FACTOR * Math.max(this.parts.settings.ackTimeout, this.rtt.smoothed);
   }
 
+  /**
+   * Opens cursors until they have enough rumors to fill the window. Further cursors would only share the same bandwidth,
+   * and each would have to renew its grant and keep other neighbors from sending its origin.
+   */
   private admitWaiting(): void {
     if (this.waiting.size === 0) return;
-    for (const { origin, isDone } of this.cursors.values()) if (isDone) this.cursors.delete(origin);
+    let room = ADMITTED_WINDOWS * this.congestion.window;
+    for (const cursor of this.cursors.values())
+      if (cursor.isDone) this.cursors.delete(cursor.origin);
+      else if (cursor.pauses === 0) room -= this.estimateShare(cursor);
     for (const [origin, { from, to }] of this.waiting) {
-      if (this.cursors.size >= MAX_CHECKPOINT_ENTRIES) return;
+      if (this.cursors.size >= MAX_CHECKPOINT_ENTRIES || room <= 0) return;
       this.waiting.delete(origin);
-      this.cursors.set(origin, new Cursor(origin, from, to, this.parts.context.now));
+      const cursor = new Cursor(origin, from, to, this.parts.context.now);
+      this.cursors.set(origin, cursor);
+      room -= this.estimateShare(cursor);
     }
+  }
+
+  /** Estimates a cursor's unsent bytes, up to one window, so that one long origin does not keep the others waiting. */
+  private estimateShare({ origin, next, end }: Cursor): number {
+    if (next >= end) return 0;
+    const rumor = origin.getRecent(next);
+    const rumorBytes = rumor === undefined ? ASSUMED_RUMOR_BYTES : this.listener.sizeOf(rumor);
+    return Math.min(this.congestion.window, (end - next) * rumorBytes);
   }
 
   /** Sends lost rumors and then new ones. Returns the time at which to try again if a rumor is still on disk. */
@@ -264,25 +285,24 @@ export class Stream implements Timer {
       else if (id + 1 < lost.to) cursor.lost[0] = { from: id + 1, to: lost.to };
       else cursor.lost.shift();
       if (lost !== undefined) this.listener.onRetransmitted();
-      this.record(cursor, id, isInFlight ? 0 : this.transmit(rumor));
+      if (!isInFlight) this.transmit(rumor);
+      // A rumor that was sent directly occupies the same path, so it counts toward the window too.
+      this.record(cursor, id, this.listener.sizeOf(rumor));
     }
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Sends a rumor and returns its size. */
-  private transmit(rumor: Rumor): number {
-    const { outbox, now } = this.parts.context;
-    const bytes = this.listener.sizeOf(rumor);
+  private transmit(rumor: Rumor): void {
+    const { outbox } = this.parts.context;
     outbox.send(rumor, this.peer);
     if (outbox.wants('mongering')) outbox.emit({ kind: 'mongering', rumor, to: this.peer });
-    this.congestion.onSent(bytes, now);
-    return bytes;
   }
 
   private record(cursor: Cursor, id: number, bytes: number): void {
     const sentAt = this.parts.context.now;
     const last = this.unlisted.at(-1);
-    const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0 === bytes > 0;
+    const isContinued = last?.cursor === cursor && last.to === id && last.bytes > 0;
+    this.congestion.onSent(bytes, sentAt);
     if (isContinued && id - last.from < MAX_SPAN_IDS && cursor.spans.has(last)) {
       last.to++;
       last.bytes += bytes;
@@ -392,7 +412,7 @@ export class Stream implements Timer {
     }
     if (missing.length === 0 && span.wasMissing) this.rtt.hasSeenReordering = true;
     cursor.spans.delete(span);
-    if (missing.length > 0) cursor.lost = [...cursor.lost, ...missing].sort((a, b) => a.from - b.from);
+    if (missing.length > 0) cursor.lost = mergeRanges([...cursor.lost, ...missing]);
     if (bytes === 0) return;
     if (missing.length === 0) return this.congestion.onAcknowledged(bytes, sentAt, now);
     this.congestion.onLost(bytes, sentAt, now);
@@ -442,6 +462,17 @@ export class Stream implements Timer {
     cursor.losses = 0;
     cursor.askAt = context.now + Math.min(settings.ackTimeout, MIN_PAUSE_MS * 2 ** cursor.pauses++);
   }
+}
+
+/** Returns the union of ranges in ascending order. A report that repeats a range must not multiply the retransmissions. */
+function mergeRanges(ranges: IdRange[]): IdRange[] {
+  const merged: { from: number; to: number }[] = [];
+  for (const { from, to } of ranges.sort((a, b) => a.from - b.from)) {
+    const last = merged.at(-1);
+    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
+    else merged.push({ from, to });
+  }
+  return merged;
 }
 
 /** Returns when a cursor must ask for a report: if it needs a grant, or waits for rumors that no span accounts for. */

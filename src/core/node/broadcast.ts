@@ -117,7 +117,7 @@ export class Broadcast {
       return 'unsolicited';
     }
     const isDiskReady = !rumors.log.isWriteBufferFull;
-    this.delivery.onCheckpoint(packet, from, (origin) => isDiskReady && !this.isDeciding(origin, from));
+    return this.delivery.onCheckpoint(packet, from, (origin) => isDiskReady && !this.isDeciding(origin, from));
   }
 
   receiveStatus(received: StatusPacket, from: Peer): void {

@@ -80,6 +80,8 @@ export class CongestionController {
   private blockedAt = Number.NEGATIVE_INFINITY;
   /** Time at which the pacer allows the next send. */
   private pacedUntil = Number.NEGATIVE_INFINITY;
+  /** Number of bytes sent since the pacer last advanced. */
+  private unpacedBytes = 0;
 
   constructor(private readonly rtt: RoundTripTime) {}
 
@@ -94,17 +96,24 @@ export class CongestionController {
   }
 
   onSent(bytes: number, now: number): void {
+    this.bytesInFlight += bytes;
+    this.unpacedBytes += bytes;
+    // Small rumors that were paced one by one would each need a datagram.
+    if (this.unpacedBytes < MIN_WINDOW_BYTES) return;
     const gain = this.window < this.slowStartThreshold ? 2 : 1.25;
     const bytesPerMs = (gain * this.window) / this.rtt.smoothed;
     const burstBytes = Math.min(MAX_BURST_BYTES, Math.max(INITIAL_WINDOW_BYTES, this.window / 2));
-    const credit = Math.max(burstBytes / bytesPerMs, GRANULARITY_MS);
-    this.pacedUntil = Math.max(this.pacedUntil, now - credit) + bytes / bytesPerMs;
-    this.bytesInFlight += bytes;
+    // A burst that takes longer to drain would look like a standing queue and pause slow start.
+    const credit = Math.max(Math.min(burstBytes / bytesPerMs, SLOW_START_DELAY_MS), GRANULARITY_MS);
+    this.pacedUntil = Math.max(this.pacedUntil, now - credit) + this.unpacedBytes / bytesPerMs;
+    this.unpacedBytes = 0;
   }
 
   onAcknowledged(bytes: number, sentAt: number, now: number): void {
     const { queuingDelay } = this.rtt;
     this.bytesInFlight -= bytes;
+    if (queuingDelay > TARGET_DELAY_MS && this.window <= MIN_WINDOW_BYTES && sentAt > this.reducedAt)
+      return this.onPathChanged();
     if (queuingDelay > 2 * TARGET_DELAY_MS) return this.reduce(sentAt, now, MIN_WINDOW_BYTES);
     if (sentAt <= this.reducedAt || sentAt > this.blockedAt || queuingDelay > TARGET_DELAY_MS) return;
     const isSlowStart = this.window < this.slowStartThreshold && queuingDelay <= SLOW_START_DELAY_MS;
@@ -127,6 +136,15 @@ export class CongestionController {
   /** Removes data from the flight whose fate no longer matters. */
   onDiscarded(bytes: number): void {
     this.bytesInFlight -= bytes;
+  }
+
+  /**
+   * Handles a delay that persists at the minimum window. This sender's queue cannot explain it, so the path has become
+   * longer or carries other traffic. The old minimum would keep the window closed for the rest of the stream.
+   */
+  private onPathChanged(): void {
+    this.rtt.min = this.rtt.latest;
+    this.slowStartThreshold = Number.POSITIVE_INFINITY;
   }
 
   private reduce(sentAt: number, now: number, floor: number): void {

@@ -1,8 +1,10 @@
 // Measures a bulk transfer across emulated links that have a limited bandwidth and a tail-drop queue.
 
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
+import { epochOf, joinOrigin } from '../../../src/core/protocol/epoch.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
+import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../../src/testbed/engines/emulated/emulated-engine.js';
 import { DROP, type LinkRule } from '../../../src/testbed/scenario/links/link-rule.js';
@@ -19,6 +21,8 @@ export interface Transfer {
   /** The one-way delay of each link. */
   readonly delayMs: number;
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
+  /** The number of origins among which the messages are divided. Node 1 relays them if there are several. */
+  readonly origins?: number;
   /** A further rule for all links during the transfer. Its time starts at 0. Node 1 publishes, and node 3 joins node 0. */
   readonly fault?: LinkRule;
 }
@@ -60,7 +64,7 @@ const TIMEOUT_MS = 120_000;
  * are the encoded messages in full datagrams, with the IP, UDP and cluster headers of each datagram.
  */
 export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Promise<TransferResult> {
-  const { kind, messageBytes, megabitsPerSecond, delayMs, strategy = 'tree', fault } = transfer;
+  const { kind, messageBytes, megabitsPerSecond, delayMs, strategy = 'tree', origins = 1, fault } = transfer;
   const bytesPerMs = megabitsPerSecond * 125;
   const rules = new LinkRules((_from, _to, bytes) => (bytes + IP_UDP_HEADER_BYTES > MTU_BYTES ? DROP : delayMs));
   const network = EmulatedEngine.open({
@@ -84,13 +88,20 @@ export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Prom
   const rumorBytes = context.outbox.sizeOf(rumor(origin, 1_000, text)) - overheadBytes;
   const datagramBytes = DEFAULT_SETTINGS.maxBundleBytes;
   const bytesPerMessage = (rumorBytes * (datagramBytes + IP_UDP_HEADER_BYTES)) / (datagramBytes - overheadBytes);
-  const count = Math.ceil((idealMs * bytesPerMs) / bytesPerMessage);
+  const countPerOrigin = Math.ceil((idealMs * bytesPerMs) / bytesPerMessage / origins);
+  const count = countPerOrigin * origins;
+  const names =
+    origins === 1 ? [origin] : Array.from({ length: origins }, (_, at) => joinOrigin(`o${at}`, epochOf(origin)));
   const publish = (): void =>
     network.act(1, (node) => {
-      for (let index = 0; index < count; index++) node.publish(text);
+      for (const name of names)
+        for (let id = 1; id <= countPerOrigin; id++)
+          if (name === origin) node.publish(text);
+          else node.receive(rumor(name, id, text), node.neighbors.at(0) as Peer);
     });
+  const hasAll = (node: number): boolean => names.every((name) => network.nextId(node, name) > countPerOrigin);
   const runUntilReceivedBy = (nodes: readonly number[]): void =>
-    void network.runUntil(() => nodes.every((node) => network.nextId(node, origin) > count), TIMEOUT_MS);
+    void network.runUntil(() => nodes.every(hasAll), TIMEOUT_MS);
   if (kind === 'joiner') {
     publish();
     runUntilReceivedBy([0, 2]);

@@ -35,8 +35,31 @@ describe('congestion control', () => {
     },
   );
 
+  test('the first window of a burst does not starve the keepalives at 100 kbit/s', async () => {
+    const transfer: Transfer = { kind: 'burst', messageBytes: 8_000, megabitsPerSecond: 0.1, delayMs: 10 };
+    expect((await measureTransfer(transfer, 30_000)).failureReports).toBe(0);
+  });
+
+  test('a stream recovers its speed after the path has become much longer', async () => {
+    const result = await measureTransfer({ ...JOINER, fault: (_from, _to, _bytes, now) => (now > 500 ? 120 : PASS) });
+    expect(result.elapsedMs).toBeLessThanOrEqual(result.idealMs + 15_000);
+  });
+
+  test('a loss on a long path does not make the receiver discard the rumors that followed it', async () => {
+    const random = new Random(1);
+    const fault = () => (random.below(50) === 0 ? DROP : PASS);
+    const result = await measureTransfer({ ...JOINER, megabitsPerSecond: 1, delayMs: 300, fault }, 10_000);
+    expect(result.byteRatio).toBeLessThanOrEqual(1.5);
+  });
+
+  test('a joiner fetches different origins from different neighbors', async () => {
+    const result = await measureTransfer({ ...JOINER, megabitsPerSecond: 1, origins: 30 }, 10_000);
+    expect(result.byteRatio).toBeLessThanOrEqual(1.2);
+    expect(result.elapsedMs).toBeLessThanOrEqual(0.6 * result.idealMs);
+  });
+
   test.each(seeds(1))(
-    'a stream resends little more than the 5%% of datagrams that are lost (seed %i)',
+    'a stream resends little more than the datagrams that are lost at a rate of 1 in 20 (seed %i)',
     async (seed) => {
       const random = new Random(seed);
       const result = await measureTransfer({ ...JOINER, fault: () => (random.below(20) === 0 ? DROP : PASS) });
