@@ -3,7 +3,7 @@
 
 import type { Content } from './protocol/content.js';
 import type { DropReason } from './protocol/events.js';
-import type { Dialect, Packet, Rumor, Status, StatusContent } from './protocol/packet.js';
+import type { Dialect, HistoryRange, Packet, Rumor, Status, StatusContent } from './protocol/packet.js';
 import type { Peer } from './protocol/peer.js';
 import type { RestoredState } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
@@ -52,6 +52,10 @@ export interface Mode extends OriginPolicy {
   isAuthorized(peer: Peer): boolean;
   /** Called when the node starts to look for rumors that a peer has discarded. */
   onHistoryMissing?(origin: string): void;
+  /** Called when a peer sends a checkpoint, which shows that the peer has many rumors for this node. */
+  onCheckpoint?(from: Peer): void;
+  /** Called when a peer describes its history of some origins. */
+  onHistoryOffer?(ranges: readonly HistoryRange[], from: Peer): void;
   /** Called before the node skips rumors of an origin. */
   onSkipping?(origin: Origin): void;
 

@@ -64,8 +64,12 @@ export function offerHistory(parts: NodeComponents, origins: readonly Origin[], 
   context.outbox.send(historyPacket('offer', ranges, vector.capabilities), peer);
 }
 
-/** Asks a peer for the rumors of these origins from their first lost IDs on (H2). */
-export function queryLostRumors({ context, vector }: NodeComponents, origins: readonly Origin[], peer: Peer): void {
+/** Asks a peer for the rumors of these origins from their first lost IDs on, or else from their next IDs on (H2). */
+export function queryLostRumors(
+  { context, vector }: NodeComponents,
+  origins: readonly Pick<Origin, 'name' | 'lostRange' | 'nextId'>[],
+  peer: Peer,
+): void {
   const ranges = origins.map(({ name, lostRange, nextId }): HistoryRange => {
     const firstId = lostRange?.from ?? nextId;
     return { origin: name, firstId, nextId: firstId, publishedAt: undefined };

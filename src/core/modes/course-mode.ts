@@ -9,6 +9,7 @@
 // those peers.
 
 import type { NodeComponents } from '../delivery/components.js';
+import { queryLostRumors } from '../delivery/statuses.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Mode } from '../mode.js';
 import { type Content, isPlainText } from '../protocol/content.js';
@@ -17,7 +18,9 @@ import type { DropReason } from '../protocol/events.js';
 import { isLinkPacket } from '../protocol/link-packet.js';
 import {
   ALL_ORIGINS,
+  Capability,
   type Dialect,
+  type HistoryRange,
   type Packet,
   type Rumor,
   type Status,
@@ -63,7 +66,10 @@ export class CourseMode implements Mode {
     const { context, settings, rumors, peers } = this.parts;
     const { nextOwnId = 1, mayHaveLostData = false } = restored ?? {};
     const start = { mustWait: isGossiping && peers.count > 0, nextOwnId, mayHaveLostData };
-    this.recovery = new SequenceRecovery(context, settings, rumors, start, this.host);
+    this.recovery = new SequenceRecovery(context, settings, rumors, start, this.host, (firstId, peer) => {
+      if (!peers.hasCapability(peer, Capability.streams)) return;
+      queryLostRumors(this.parts, [{ name: this.origin, lostRange: undefined, nextId: firstId }], peer);
+    });
   }
 
   get origin(): string {
@@ -94,8 +100,17 @@ export class CourseMode implements Mode {
     this.firstStatusAt ??= this.parts.context.now;
     if (packet.kind === 'routeRumorAck') return this.host.strategy.onRouteRumorAck(packet.origin, from);
     const vector = vectorOf(packet);
-    if (vector !== undefined) this.recovery?.onStatus(vector, this.parts.peers.isTrusted(from));
+    if (vector !== undefined) this.recovery?.onStatus(vector, from, this.parts.peers.isTrusted(from));
     if (this.recovery?.isDone) this.recovery = undefined;
+  }
+
+  onCheckpoint(from: Peer): void {
+    if (this.parts.peers.isTrusted(from)) this.recovery?.onCheckpoint(from);
+  }
+
+  onHistoryOffer(ranges: readonly HistoryRange[], from: Peer): void {
+    const own = ranges.find(({ origin }) => origin === this.origin);
+    if (own !== undefined && this.parts.peers.isTrusted(from)) this.recovery?.onOffer(own.nextId, from);
   }
 
   onHistoryMissing(origin: string): void {

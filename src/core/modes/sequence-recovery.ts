@@ -8,14 +8,16 @@
 // 3. Confirmed. All IDs are final, so a forged rumor cannot make the node republish its messages.
 //
 // Returning the earlier rumors takes longer the more there are. The node therefore neither settles nor republishes
-// while it makes progress toward the ID that a trusted peer has reported.
+// while it makes progress toward the ID that a trusted peer has reported. If the rumors stop arriving, the node
+// asks that peer for them, because they may be queued behind the rumors of other origins.
 //
 // A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
 // Status cannot exhaust the ID space.
 
 import type { Content } from '../protocol/content.js';
 import type { Context } from '../protocol/context.js';
-import type { MessageRumor, Status } from '../protocol/packet.js';
+import { status as createStatus, LISTED_ORIGINS, type MessageRumor, type Status, want } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
@@ -26,6 +28,9 @@ export interface Publisher {
   /** Called when the node may start assigning IDs. */
   onSettled(): void;
 }
+
+/** Asks a peer to send this node's rumors from `firstId` on, ahead of any other rumors. */
+type RequestRumors = (firstId: number, peer: Peer) => void;
 
 interface RecoveryStart {
   /** Whether the node has peers and must therefore wait for a Status. */
@@ -60,6 +65,11 @@ export class SequenceRecovery implements Timer {
   private reportsUntil: number | undefined;
   /** This node's next ID when it last made progress toward `usedEnd`, and that time in monotonic milliseconds. */
   private progress: { readonly nextId: number; readonly at: number };
+  /** The trusted peer that last reported earlier rumors, and the time at which this node last asked for them. */
+  private reporter: Peer | undefined;
+  private requestedAt = Number.NEGATIVE_INFINITY;
+  /** Time until which the node waits for a streaming peer to report this node's IDs. Undefined until the node asks. */
+  private offerDueAt: number | undefined;
   /**
    * The first ID that this node assigned while it was still unknown which IDs it had used before restarting, or 0 if
    * there is none. Any ID from this value through `unconfirmedTo` may therefore be a duplicate.
@@ -91,6 +101,7 @@ export class SequenceRecovery implements Timer {
     private readonly rumors: RumorStore,
     start: RecoveryStart,
     private readonly publisher: Publisher,
+    private readonly request: RequestRumors,
   ) {
     this.isSettled = !start.mustWait || settings.idRecoveryTimeout === 0;
     this.startedAt = context.now;
@@ -108,11 +119,14 @@ export class SequenceRecovery implements Timer {
   fire(now: number): void {
     const { idRecoveryTimeout } = this.settings;
     if (this.nextId > this.progress.nextId) this.progress = { nextId: this.nextId, at: now };
-    const givesUpAt = this.progress.at + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
-    if (this.wasUsed(this.nextId) && now < givesUpAt)
-      this.context.timers.arm(this, Math.min(now + idRecoveryTimeout, givesUpAt));
-    else if (this.isSettled) this.reissue();
-    else this.settle();
+    if (now < (this.offerDueAt ?? now)) return this.context.timers.arm(this, now + idRecoveryTimeout);
+    const givesUpAt = Math.max(this.progress.at + MAX_TIMEOUT_FACTOR * idRecoveryTimeout, this.startedAt);
+    if (!this.wasUsed(this.nextId) || now >= givesUpAt) return this.isSettled ? this.reissue() : this.settle();
+    this.context.timers.arm(this, Math.min(now + idRecoveryTimeout, givesUpAt));
+    const requestAt = Math.max(this.progress.at, this.requestedAt) + REQUEST_INTERVAL_FACTOR * idRecoveryTimeout;
+    if (this.reporter === undefined || now < requestAt) return;
+    this.requestedAt = now;
+    this.request(this.nextId, this.reporter);
   }
 
   /** Returns whether an ID is known to have been used before this node started. */
@@ -140,7 +154,7 @@ export class SequenceRecovery implements Timer {
    * Handles a peer's version vector, which shows the IDs that this node used before restarting. Only a trusted peer can
    * confirm that the newly assigned IDs were unused.
    */
-  onStatus(status: Status, isTrusted: boolean): void {
+  onStatus(status: Status, from: Peer, isTrusted: boolean): void {
     const { name, now } = this.context;
     this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.settings.idRecoveryTimeout;
     let reportedNextId = 1;
@@ -153,9 +167,31 @@ export class SequenceRecovery implements Timer {
       this.usedEnd = reportedNextId;
       this.progress = { nextId: this.nextId, at: now };
     }
+    if (isTrusted && reportedNextId > this.nextId && this.wasUsed(this.nextId)) {
+      this.reporter = from;
+      if (!this.isSettled) this.context.timers.armBy(this, now + this.settings.idRecoveryTimeout);
+    }
     const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
     if (isTrusted && status.scope.kind === 'all' && isComplete && !this.wasUsed(this.nextId)) this.confirm();
     if (!this.isSettled && !this.isBehind && status.scope.kind !== 'listed') this.settle();
+  }
+
+  /**
+   * Handles a checkpoint from a trusted peer. A peer that streams sends no Status in reply to this node's Status, and it
+   * may send other origins first, so the node asks once for its own rumors.
+   */
+  onCheckpoint(from: Peer): void {
+    if (this.isSettled || this.reportsUntil !== undefined || this.offerDueAt !== undefined) return;
+    this.offerDueAt = this.context.now + REQUEST_INTERVAL_FACTOR * this.settings.idRecoveryTimeout;
+    this.request(this.nextId, from);
+  }
+
+  /** Handles a trusted peer's reply to the request of `onCheckpoint`. `nextId` is the peer's next ID for this node. */
+  onOffer(nextId: number, from: Peer): void {
+    const { name, now } = this.context;
+    if (now >= (this.offerDueAt ?? now)) return;
+    this.offerDueAt = now;
+    this.onStatus(createStatus([want(name, nextId)], LISTED_ORIGINS), from, true);
   }
 
   /**
@@ -278,3 +314,6 @@ export class SequenceRecovery implements Timer {
  * `idRecoveryTimeout`. Peers get the same amount of time to report ID conflicts.
  */
 const MAX_TIMEOUT_FACTOR = 25;
+
+/** Time without progress after which the node asks for its earlier rumors, as a multiple of `idRecoveryTimeout`. */
+const REQUEST_INTERVAL_FACTOR = 5;

@@ -116,6 +116,7 @@ export class Broadcast {
       challengeIfUnvalidated(this.parts, from);
       return 'unsolicited';
     }
+    this.parts.mode.onCheckpoint?.(from);
     const isDiskReady = !rumors.log.isWriteBufferFull;
     return this.delivery.onCheckpoint(packet, from, (origin) => isDiskReady && !this.isDeciding(origin, from));
   }

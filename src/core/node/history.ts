@@ -95,6 +95,7 @@ export class History implements Timer {
     else if (kind === 'fetch') for (const range of ranges) this.onFetch(range, from);
     else {
       this.memberSearch?.onOffer(ranges, from);
+      this.parts.mode.onHistoryOffer?.(ranges, from);
       for (const range of ranges) this.onAnswer(range, from, kind === 'start');
     }
   }
