@@ -79,8 +79,9 @@ export class HistorySearch implements Timer {
     const { epoch } = best.member;
     const peer = this.overlay.neighborOf(epoch);
     const hasAnswered = peer !== undefined && answers.has(peer);
-    // If the member had the missing ID, the sweep ended early, and the remaining members must still be asked.
-    if (hasAnswered && best.firstId > request.firstId) return true;
+    // A member that has answered as a neighbor has discarded rumors since the sweep, so another member may be the best
+    // now. If the member had the missing ID, the sweep ended early, and the remaining members must be asked in any case.
+    if (hasAnswered && best.firstId > request.firstId && search.excluded.size >= MAX_REPEATED_SWEEPS) return true;
     if (hasAnswered || now >= (search.linkDeadline ?? Number.POSITIVE_INFINITY)) {
       search.excluded.add(epoch);
       this.enqueue(Object.assign(search, { isAnswered: false, best: undefined, linkDeadline: undefined }));
@@ -200,6 +201,9 @@ const MAX_DATAGRAMS_IN_FLIGHT = 32;
 /** Interval at which an unanswered query is repeated, in milliseconds, and the minimum number of attempts. */
 const RETRY_INTERVAL_MS = 250;
 const MIN_ATTEMPTS = 4;
+
+/** Maximum number of sweeps that are repeated because a start has moved. Under load, the starts never stop moving. */
+const MAX_REPEATED_SWEEPS = 2;
 
 /** Minimum interval between links to different members, in milliseconds. One link usually serves many searches. */
 const LINK_INTERVAL_MS = 1_000;
