@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
-import { DROP, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
+import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { bandwidth } from '../../../src/testbed/scenario/links/rate-limited-queue.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { sampleUnlessThorough } from '../../support/thorough.js';
@@ -41,8 +41,9 @@ describe('congestion control', () => {
   });
 
   test('a stream recovers its speed after the path has become much longer', async () => {
-    const result = await measureTransfer({ ...JOINER, fault: (_from, _to, _bytes, now) => (now > 500 ? 120 : PASS) });
-    expect(result.elapsedMs).toBeLessThanOrEqual(result.idealMs + 15_000);
+    const fault: LinkRule = (_from, _to, _bytes, now) => (now > 1_000 ? 120 : PASS);
+    const result = await measureTransfer({ ...JOINER, fault }, 5_000);
+    expect(result.elapsedMs).toBeLessThanOrEqual(4 * result.idealMs);
   });
 
   test('a loss on a long path does not make the receiver discard the rumors that followed it', async () => {
