@@ -24,7 +24,7 @@ import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
 import { endOfSendableRange, probeUnvalidatedPeer } from './statuses.js';
-import { type StreamCause, Stream, type StreamListener } from './stream.js';
+import { Stream, type StreamCause, type StreamListener } from './stream.js';
 
 /** The callbacks through which the delivery layer consults the dissemination strategy. */
 export interface DeliveryListener {

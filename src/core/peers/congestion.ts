@@ -81,7 +81,7 @@ export class CongestionController {
   /** Time at which the pacer allows the next send. */
   private pacedUntil = Number.NEGATIVE_INFINITY;
   /** Number of bytes sent since the pacer last advanced. */
-  private unpacedBytes = 0;
+  private batchBytes = 0;
 
   constructor(private readonly rtt: RoundTripTime) {}
 
@@ -97,16 +97,16 @@ export class CongestionController {
 
   onSent(bytes: number, now: number): void {
     this.bytesInFlight += bytes;
-    this.unpacedBytes += bytes;
+    this.batchBytes += bytes;
     // Small rumors that were paced one by one would each need a datagram.
-    if (this.unpacedBytes < MIN_WINDOW_BYTES) return;
+    if (this.batchBytes < MIN_WINDOW_BYTES) return;
     const gain = this.window < this.slowStartThreshold ? 2 : 1.25;
     const bytesPerMs = (gain * this.window) / this.rtt.smoothed;
     const burstBytes = Math.min(MAX_BURST_BYTES, Math.max(INITIAL_WINDOW_BYTES, this.window / 2));
     // A burst that takes longer to drain would look like a standing queue and pause slow start.
     const credit = Math.max(Math.min(burstBytes / bytesPerMs, SLOW_START_DELAY_MS), GRANULARITY_MS);
-    this.pacedUntil = Math.max(this.pacedUntil, now - credit) + this.unpacedBytes / bytesPerMs;
-    this.unpacedBytes = 0;
+    this.pacedUntil = Math.max(this.pacedUntil, now - credit) + this.batchBytes / bytesPerMs;
+    this.batchBytes = 0;
   }
 
   onAcknowledged(bytes: number, sentAt: number, now: number): void {
