@@ -142,6 +142,17 @@ export class Sender implements Timer, StreamListener {
     stream.add(origin, from, to, cause);
   }
 
+  /**
+   * Hands the origins with a rumor in flight since `sentBefore` to the stream, which asks the peer before it resends
+   * anything. The rumors may only be waiting in the queue of a slow link, where more copies would delay the keepalives.
+   */
+  private streamOverdue(session: Session, sentBefore: number): void {
+    if (session.inFlightBytes <= MAX_BLINDLY_RESENT_BYTES || !this.canStream(session.peer)) return;
+    for (const { origin, inFlight } of session.transfers.values())
+      if (inFlight.some(({ sentAt }) => sentAt <= sentBefore))
+        this.stream(session, origin, session.nextIdOf(origin), origin.nextId, 'push');
+  }
+
   flushStreams(): void {
     for (const [peer, stream] of this.streams ?? []) if (!stream.flush()) this.closeStream(peer);
   }
@@ -237,6 +248,7 @@ export class Sender implements Timer, StreamListener {
    */
   private sendQueued(session: Session): void {
     session.isWaitingForPacer = false;
+    this.streamOverdue(session, this.parts.context.now - this.retransmitTimeout(session));
     session.filterQueue((transfer, position) => {
       const nextId = session.nextIdOf(transfer.origin);
       if (nextId >= transfer.origin.nextId) return false;
@@ -439,6 +451,7 @@ export class Sender implements Timer, StreamListener {
    * rumors instead.
    */
   private probe(session: Session, now: number): void {
+    this.streamOverdue(session, now);
     session.probeCount++;
     for (const { origin, inFlight } of session.transfers.values()) {
       const [first] = inFlight;
@@ -486,6 +499,9 @@ export class Sender implements Timer, StreamListener {
 
 /** Bound on the number of a stream's first checkpoint, which keeps the numbers short on the wire. */
 const MAX_FIRST_CHECKPOINT = 2 ** 20;
+
+/** Maximum number of bytes in flight for which a timeout alone justifies a retransmission: four full datagrams. */
+const MAX_BLINDLY_RESENT_BYTES = 4_800;
 
 function isOpen(session: Session): boolean {
   return !session.isClosed;
