@@ -121,6 +121,24 @@ describe('the sender of a stream', () => {
     expect(resent.filter((id) => id === 2)).toEqual([2]);
   });
 
+  /** Returns a node that has sent 10 rumors of 1 kB to `b` without a stream, and has received no acknowledgment. */
+  function sendDirectly(): NodeHarness {
+    const node = new NodeHarness({ name: 'Ann', peers: [b], settings: { extensions: true } }).receive(b, EMPTY_VECTOR);
+    return node.publish(...Array.from({ length: 10 }, () => 'x'.repeat(1_000))).clear();
+  }
+
+  test('asks which overdue rumors are missing instead of resending a large flight', () => {
+    const node = sendDirectly().wait(DEFAULT_SETTINGS.ackTimeout / 2);
+    const sent = node.takeSent();
+    expect(idsOf(sent)).toEqual([]);
+    expect(sent.flatMap(({ packet }) => (packet.kind === 'checkpoint' ? packet.entries : []))).not.toEqual([]);
+  });
+
+  test('counts the rumors that were sent without a stream against its initial window', () => {
+    const node = sendDirectly().publish(...Array.from({ length: 20 }, () => 'x'.repeat(1_000)));
+    expect(idsOf(node.takeSent())).toEqual([11, 12]);
+  });
+
   test('stops asking a neighbor that never answers', () => {
     const { node } = offerRumors();
     expect(node.wait(10_000).takePackets('checkpoint').length).toBeLessThan(10);
