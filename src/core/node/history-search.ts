@@ -3,6 +3,7 @@
 // A member has only a few neighbors, and what a member retains depends on its limits, its disk and the history that it
 // declined. Before a node skips rumors, it therefore asks the other members for their history starts. These queries
 // need no link. The node then links to the member with the lowest start, which `History` treats like any neighbor.
+// Starts rise and links close while the node waits, so `History` checks the result again just before it skips.
 //
 // The searches that are waiting at the same time share a `Sweep`, so that one datagram covers many origins.
 
@@ -19,11 +20,22 @@ export interface Search {
   readonly request: HistoryRange;
   /** The epochs of the members that have reported a start but have not supplied the rumors. */
   readonly excluded: Set<string>;
-  /** Whether a member has the missing ID, or all members have answered or timed out. */
-  isAnswered: boolean;
-  best: { readonly member: MemberRecord; readonly firstId: number } | undefined;
-  /** Time by which the best member must have answered as a neighbor, in monotonic milliseconds. */
+  /** Whether the members have been asked again because their answers were old. */
+  wasRefreshed: boolean;
+  /** Time at which a member had the missing ID, or all members had answered or timed out, in monotonic milliseconds. */
+  answeredAt: number | undefined;
+  /** The members with the lowest starts, in ascending order of start. */
+  candidates: readonly Candidate[];
+  /** The candidates that have been chosen for a link, in order. */
+  dialed: Candidate[];
+  /** Time by which the last of `dialed` must have answered as a neighbor, in monotonic milliseconds. */
   linkDeadline: number | undefined;
+}
+
+/** A member and the history start that it has reported. */
+interface Candidate {
+  readonly member: MemberRecord;
+  readonly firstId: number;
 }
 
 /** One pass over all members. Times are monotonic milliseconds. */
@@ -62,7 +74,7 @@ export class HistorySearch implements Timer {
   ) {}
 
   start(request: HistoryRange): Search {
-    return this.enqueue({ request, excluded: new Set(), isAnswered: false, best: undefined, linkDeadline: undefined });
+    return this.enqueue({ request, excluded: new Set(), wasRefreshed: false, ...createResult() });
   }
 
   /**
@@ -72,19 +84,30 @@ export class HistorySearch implements Timer {
    * @param answers The neighbors that have answered.
    */
   conclude(search: Search, lowestId: number, answers: ReadonlyMap<Peer, unknown>): boolean {
-    const { best, request } = search;
-    if (!search.isAnswered) return false;
-    if (best === undefined || best.firstId >= lowestId) return true;
+    const { answeredAt, candidates, dialed, request } = search;
+    if (answeredAt === undefined) return false;
     const { now } = this.parts.context;
+    const hasAnswered = ({ member }: Candidate): boolean => {
+      const peer = this.overlay.neighborOf(member.epoch);
+      return peer !== undefined && answers.has(peer);
+    };
+    // If a member had the missing ID, the sweep ended early, and the remaining members must still be asked.
+    const best = candidates.find((each) => each.firstId <= request.firstId || !hasAnswered(each));
+    if (best === undefined || best.firstId >= lowestId) {
+      // Members may have joined or caught up since the sweep. One repetition keeps the total time bounded.
+      if (search.wasRefreshed || now - answeredAt < this.parts.settings.historyTimeout / 2) return true;
+      this.enqueue(Object.assign(search, createResult(), { wasRefreshed: true }));
+      return false;
+    }
+    if (best !== dialed.at(-1)) {
+      if (dialed.length >= MAX_DIALED_CANDIDATES) return true;
+      dialed.push(best);
+      search.linkDeadline = undefined;
+    }
     const { epoch } = best.member;
-    const peer = this.overlay.neighborOf(epoch);
-    const hasAnswered = peer !== undefined && answers.has(peer);
-    // A member that has answered as a neighbor has discarded rumors since the sweep, so another member may be the best
-    // now. If the member had the missing ID, the sweep ended early, and the remaining members must be asked in any case.
-    if (hasAnswered && best.firstId > request.firstId && search.excluded.size >= MAX_REPEATED_SWEEPS) return true;
-    if (hasAnswered || now >= (search.linkDeadline ?? Number.POSITIVE_INFINITY)) {
+    if (hasAnswered(best) || now >= (search.linkDeadline ?? Number.POSITIVE_INFINITY)) {
       search.excluded.add(epoch);
-      this.enqueue(Object.assign(search, { isAnswered: false, best: undefined, linkDeadline: undefined }));
+      this.enqueue(Object.assign(search, createResult()));
       return false;
     }
     if (now >= this.chosen.until) this.chosen = { epoch, until: now + LINK_INTERVAL_MS };
@@ -104,8 +127,10 @@ export class HistorySearch implements Timer {
       const search = sweep.searches.get(origin);
       if (!origins.delete(origin) || search === undefined || search.excluded.has(member.epoch)) continue;
       const missingId = search.request.firstId;
-      if (nextId <= missingId || firstId >= (search.best?.firstId ?? Number.POSITIVE_INFINITY)) continue;
-      search.best = { member, firstId };
+      if (nextId <= missingId) continue;
+      search.candidates = [...search.candidates, { member, firstId }]
+        .sort((a, b) => a.firstId - b.firstId)
+        .slice(0, MAX_CANDIDATES);
       if (firstId <= missingId) this.end(sweep, search);
     }
     if (origins.size === 0) this.endQuery(sweep, query);
@@ -185,7 +210,7 @@ export class HistorySearch implements Timer {
   }
 
   private end({ searches }: Sweep, search: Search): void {
-    search.isAnswered = true;
+    search.answeredAt = this.parts.context.now;
     searches.delete(search.request.origin);
   }
 
@@ -195,15 +220,26 @@ export class HistorySearch implements Timer {
   }
 }
 
+/** Returns the state of a search before its sweep. */
+function createResult(): Omit<Search, 'request' | 'excluded' | 'wasRefreshed'> {
+  return { answeredAt: undefined, candidates: [], dialed: [], linkDeadline: undefined };
+}
+
+/** Number of answers that a search keeps. It exceeds the default `maxNeighbors`, because neighbors answer too. */
+const MAX_CANDIDATES = 8;
+
+/**
+ * Maximum number of links that one sweep leads to. While an origin keeps publishing, all starts rise, and every earlier
+ * answer looks better than those of the neighbors. Without a limit, the node would never skip.
+ */
+const MAX_DIALED_CANDIDATES = 3;
+
 /** Maximum number of unanswered query datagrams. Each answer makes room for the next member's query. */
 const MAX_DATAGRAMS_IN_FLIGHT = 32;
 
 /** Interval at which an unanswered query is repeated, in milliseconds, and the minimum number of attempts. */
 const RETRY_INTERVAL_MS = 250;
 const MIN_ATTEMPTS = 4;
-
-/** Maximum number of sweeps that are repeated because a start has moved. Under load, the starts never stop moving. */
-const MAX_REPEATED_SWEEPS = 2;
 
 /** Minimum interval between links to different members, in milliseconds. One link usually serves many searches. */
 const LINK_INTERVAL_MS = 1_000;

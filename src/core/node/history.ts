@@ -294,7 +294,10 @@ export class History implements Timer {
       const awaitsEpoch = this.awaitsEarlierEpoch(wait);
       const isReady = !awaitsEpoch && sources.every(({ isFetched }) => isFetched);
       const since = awaitsEpoch ? Math.max(wait.fetchingSince, wait.busyAt) : wait.fetchingSince;
-      if (isReady || now - since >= historyTimeout) this.finish(wait, sources);
+      if (!isReady && now - since < historyTimeout) return;
+      // The best source may have discarded more rumors, or closed its link, since the search.
+      if (wait.search === undefined || this.searchMembers(wait, sources)) this.finish(wait, sources);
+      else wait.fetchingSince = undefined;
     } else if (sources.length >= peers.count || now - wait.openedAt >= historyTimeout) {
       if (!this.searchMembers(wait, sources)) return;
       for (const source of sources) wait.answers.set(source.peer, { ...source, isFetched: false });
