@@ -1,6 +1,9 @@
 // Backpressure. The backlog consists of this node's own messages that no reachable neighbor has (see
 // progress-tracker.ts). Publishers wait while the backlog takes up `MAX_LOG_FRACTION` of the log's capacity.
 //
+// The backlog includes the earlier epochs that the node has restored from its disk. They no longer grow, so they are
+// protected but do not make publishers wait.
+//
 // Invariant: while a neighbor that can receive the backlog is reachable, no message of the backlog leaves memory or
 // disk. If the log evicts such a message, its `Origin` holds the message until a neighbor has it.
 //
@@ -39,9 +42,11 @@ export class Backlog {
 
   /** The log position from which the disk must keep all entries, or Infinity if retention may delete any entry. */
   get firstPosition(): number {
-    const { own } = this;
-    if (own === undefined || !this.progress.hasRecipient(own)) return Number.POSITIVE_INFINITY;
-    return own.positionFrom(this.progress.replicatedEnd(own));
+    const { progress } = this;
+    return progress
+      .originsIn('own')
+      .filter((own) => progress.hasRecipient(own))
+      .reduce((first, own) => Math.min(first, own.positionFrom(progress.replicatedEnd(own))), Number.POSITIVE_INFINITY);
   }
 
   onPublished(message: MessageRumor): void {
@@ -53,7 +58,7 @@ export class Backlog {
   onEvicted(own: Origin, evicted: PositionedMessage): void {
     const firstKeptId = this.progress.hasRecipient(own) ? this.progress.replicatedEnd(own) : own.nextId;
     own.holdFrom(firstKeptId, evicted);
-    this.offsets.evictThrough(Math.min(evicted.message.id, firstKeptId - 1));
+    if (own === this.own) this.offsets.evictThrough(Math.min(evicted.message.id, firstKeptId - 1));
   }
 
   private get own(): Origin | undefined {

@@ -3,7 +3,7 @@
 // `min_replicas` asks for receipts in addition (replica-tracker.ts).
 //
 // The tracker learns from the packets that neighbors send anyway: Statuses, acknowledgments and tree entries. It
-// normally records only this node's own origin. While a `ProgressWatch` is open, it also polls the neighbors that are
+// normally records only this node's own origins. While a `ProgressWatch` is open, it also polls the neighbors that are
 // behind, and records every origin if the watch asks for that.
 //
 // The backlog is the set of stored messages that no reachable neighbor has. The fastest neighbor therefore determines
@@ -17,6 +17,7 @@
 //    neighbor will ever accept them.
 
 import type { Neighbor } from '../peers/neighbor.js';
+import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
   Capability,
@@ -34,7 +35,7 @@ import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import type { NodeComponents } from './components.js';
 import type { Delivery } from './delivery.js';
 
-/** The origins that a watch covers: this node's current origin, or all origins. */
+/** The origins that a watch covers: those under which this node has published, or all origins. */
 type ProgressScope = 'own' | 'all';
 
 /** Returns whether the rumors that a neighbor has count as replicated. */
@@ -66,18 +67,25 @@ export class ProgressTracker implements Timer {
   private readonly watches = { own: new Set<ProgressWatch>(), all: new Set<ProgressWatch>() };
   /** The filter of an open watch, which selects the neighbors that count. */
   private counts: PeerFilter | undefined;
+  /** The names of this node's current origin and of the earlier epochs that it has restored from its disk. */
+  private readonly ownNames: Set<string>;
 
   constructor(
     private readonly parts: NodeComponents,
     private readonly node: { readonly delivery: Delivery },
-  ) {}
+  ) {
+    const { context, rumors } = parts;
+    const restored = rumors.origins.filter(
+      ({ name, introducedBy }) => introducedBy === undefined && nodeNameOf(name) === context.name,
+    );
+    this.ownNames = new Set([context.origin, ...restored.map(({ name }) => name)]);
+  }
 
   // Queries.
 
   /** Number of this node's stored messages that no reachable neighbor is known to have. */
   get backlogCount(): number {
-    const [own] = this.originsIn('own');
-    return own?.countMessagesFrom(this.replicatedEnd(own)) ?? 0;
+    return this.originsIn('own').reduce((sum, own) => sum + own.countMessagesFrom(this.replicatedEnd(own)), 0);
   }
 
   /** Returns the first ID of an origin that no reachable neighbor has, and that a neighbor may still accept. */
@@ -144,11 +152,9 @@ export class ProgressTracker implements Timer {
     return peers.reachability(neighbor, context.now) === 'reachable';
   }
 
-  private originsIn(scope: ProgressScope): readonly Origin[] {
-    const { rumors, context } = this.parts;
-    if (scope === 'all') return rumors.origins;
-    const own = rumors.find(context.origin);
-    return own === undefined ? [] : [own];
+  originsIn(scope: ProgressScope): readonly Origin[] {
+    const { rumors } = this.parts;
+    return scope === 'all' ? rumors.origins : [...this.ownNames].flatMap((name) => rumors.find(name) ?? []);
   }
 
   /** The widest scope of the open watches. */
@@ -217,8 +223,8 @@ export class ProgressTracker implements Timer {
   }
 
   private findTracked(name: string, reporter: Peer): Origin | undefined {
-    const { context, peers, rumors } = this.parts;
-    const isTracked = name === context.origin || this.scope === 'all';
+    const { peers, rumors } = this.parts;
+    const isTracked = this.ownNames.has(name) || this.scope === 'all';
     return isTracked && peers.isValidated(reporter) ? rumors.find(name) : undefined;
   }
 

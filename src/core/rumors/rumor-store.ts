@@ -399,7 +399,9 @@ export class RumorStore {
     if (entry.kind === 'gap' || entry.message.kind !== 'rumor') return;
     const { message } = entry;
     const origin = this.find(message.origin);
-    if (origin?.name === this.context.origin) this.listener.onOwnMessageEvicted(origin, { message, position });
+    // A message without a sender was published by this node, possibly in an earlier epoch.
+    if (origin !== undefined && (origin.name === this.context.origin || entry.receivedFrom === undefined))
+      this.listener.onOwnMessageEvicted(origin, { message, position });
     origin?.evictThrough(message.id);
   }
 

@@ -21,3 +21,24 @@ test.each([
   publish();
   expect(harness.storage.bytes).toBeLessThanOrEqual(60_000);
 });
+
+test('retention keeps the own messages of an earlier epoch until a reachable neighbor has them', () => {
+  const disk = new TestLogDisk();
+  const options = { cluster: 'test', settings: { maxLogEntries: 10 } };
+  const earlier = new StorageHarness(disk, { ...options, seed: 1, epoch: 'a'.repeat(16) });
+  earlier.node.publish('only copy');
+  earlier.save();
+  earlier.close();
+  const harness = new StorageHarness(disk, { ...options, seed: 2, epoch: 'b'.repeat(16) });
+  const { node } = harness.node;
+  const publish = (count: number, ...replicated: readonly (string | number)[]): void => {
+    harness.node.publish('x'.repeat(1_000)).receive(peer(1), vector(node.origin, count + 1, ...replicated));
+    harness.save();
+  };
+  for (let count = 1; count <= 100; count++) publish(count);
+  expect(node.backlogCount).toBe(1);
+  expect(harness.storage.bytes).toBeGreaterThan(100_000);
+  publish(101, earlier.node.node.origin, 2);
+  expect(node.backlogCount).toBe(0);
+  expect(harness.storage.bytes).toBeLessThanOrEqual(60_000);
+});
