@@ -590,7 +590,7 @@ class SegmentList {
       if (getFirstKeptPosition() < next.position) break;
       this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
     }
-    if (saved === this.lastNumber) this.removeNext();
+    this.removeNext();
   }
 
   /** Calls `onClosed` when pending deletions have finished or failed. Another process can then open the log safely. */
@@ -613,7 +613,7 @@ class SegmentList {
     if (this.isDirectorySynced)
       this.disk.remove(name, (error) => this.onOperationDone(error, () => this.removable.shift()));
     else
-      this.disk.commit(segmentName(this.lastNumber), (error) =>
+      this.disk.commit(segmentName(this.lastSaved.number), (error) =>
         this.onOperationDone(error, () => (this.isDirectorySynced = true)),
       );
   }

@@ -42,6 +42,18 @@ describe('log segments', () => {
     expect(again.metadata.get('name')).toBe('Ann');
   });
 
+  test('the log deletes expired segments even if a newer segment is always waiting for the disk', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk, { retention: { bytes: 100_000 } });
+    for (const id of range(1, 100)) {
+      store.append(message(id, 'x'.repeat(7_000)));
+      store.flush();
+      while (store.savedEnd < id - 4 && disk.step());
+    }
+    expect(store.savedEnd).toBeLessThan(store.end);
+    expect(disk.files.size).toBeLessThan(15);
+  });
+
   test('the log deletes a segment when all of its messages exceed the age limit', () => {
     const disk = new TestLogDisk();
     let now = 0;
