@@ -150,6 +150,36 @@ export const MUTANTS = [
     testFile: 'test/testbed/server/backpressure.test.ts',
   },
 
+  // The delivery guarantees of a cluster. Each name starts with the property of the swarm simulation that fails.
+  {
+    name: 'delivery-stop-hands-over-nothing',
+    file: 'src/core/node/drain.ts',
+    find: 'rumors.origins.map((origin) => [origin, origin.nextId])',
+    replace: '[]',
+    testFile: 'test/simulation/swarm.test.ts',
+  },
+  {
+    name: 'only-copy-backlog-has-no-recipient',
+    file: 'src/core/delivery/progress-tracker.ts',
+    find: 'hasRecipient(origin: Origin): boolean {',
+    replace: 'hasRecipient(origin: Origin): boolean { return false;',
+    testFile: 'test/simulation/swarm.test.ts',
+  },
+  {
+    name: 'needless-gap-members-are-not-asked',
+    file: 'src/core/node/history.ts',
+    find: 'if (membership === undefined) return true;',
+    replace: 'return true;',
+    testFile: 'test/simulation/swarm.test.ts',
+  },
+  {
+    name: 'false-failure-streams-have-no-congestion-control',
+    file: 'src/core/peers/congestion.ts',
+    find: 'get readyAt(): number {',
+    replace: 'get readyAt(): number { return 0;',
+    testFile: 'test/simulation/swarm.test.ts',
+  },
+
   // Authentication and integrity.
   {
     name: 'replayed-datagrams-are-accepted',
