@@ -6,11 +6,11 @@ import { connect } from '../../clients/typescript/src/connect.js';
 import { startNode } from '../../clients/typescript/src/testing/index.js';
 import { EmbeddedNode } from '../../src/api/embedded-node.js';
 import { main } from '../../src/cli/main.js';
-import { FakeIo } from '../cli/fake-io.js';
 import {
   HealthDefinition,
   HealthCheckResponse_ServingStatus as ServingStatus,
 } from '../../src/gen/grpc/health/v1/health.js';
+import { FakeIo } from '../cli/fake-io.js';
 import { runCommand } from '../support/run-command.js';
 import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';

@@ -15,7 +15,7 @@ import { type HistoryRange, historyPacket, MAX_HISTORY_RANGES } from '../protoco
 import type { Timer } from '../protocol/timers.js';
 
 /** The search for the lowest history start of one origin. */
-export interface Search {
+export interface OriginSearch {
   /** The query, whose `firstId` is the missing ID. */
   readonly request: HistoryRange;
   /** The epochs of the members that have reported a start but have not supplied the rumors. */
@@ -41,7 +41,7 @@ interface Candidate {
 /** One pass over all members. Times are monotonic milliseconds. */
 interface Sweep {
   /** The unanswered searches by origin. */
-  readonly searches: Map<string, Search>;
+  readonly searches: Map<string, OriginSearch>;
   /** The epochs of the members that have been queued. */
   readonly seen: Set<string>;
   queue: MemberRecord[];
@@ -63,7 +63,7 @@ interface Query {
 /** Runs the searches of one member. Created on first use. */
 export class HistorySearch implements Timer {
   /** The searches of the next sweep by origin. */
-  private queued = new Map<string, Search>();
+  private queued = new Map<string, OriginSearch>();
   private sweep: Sweep | undefined;
   /** The member that was last chosen for a link, and the earliest time at which another member may be chosen. */
   private chosen = { epoch: '', until: 0 };
@@ -73,7 +73,7 @@ export class HistorySearch implements Timer {
     private readonly overlay: Overlay,
   ) {}
 
-  start(request: HistoryRange): Search {
+  start(request: HistoryRange): OriginSearch {
     return this.enqueue({ request, excluded: new Set(), wasRefreshed: false, ...createResult() });
   }
 
@@ -83,7 +83,7 @@ export class HistorySearch implements Timer {
    * @param lowestId The lowest history start among the neighbors.
    * @param answers The neighbors that have answered.
    */
-  conclude(search: Search, lowestId: number, answers: ReadonlyMap<Peer, unknown>): boolean {
+  conclude(search: OriginSearch, lowestId: number, answers: ReadonlyMap<Peer, unknown>): boolean {
     const { answeredAt, candidates, dialed, request } = search;
     if (answeredAt === undefined) return false;
     const { now } = this.parts.context;
@@ -153,7 +153,7 @@ export class HistorySearch implements Timer {
     this.proceed(sweep);
   }
 
-  private enqueue(search: Search): Search {
+  private enqueue(search: OriginSearch): OriginSearch {
     const { timers, now } = this.parts.context;
     this.queued.set(search.request.origin, search);
     if (this.sweep === undefined) timers.armBy(this, now);
@@ -209,7 +209,7 @@ export class HistorySearch implements Timer {
     return true;
   }
 
-  private end({ searches }: Sweep, search: Search): void {
+  private end({ searches }: Sweep, search: OriginSearch): void {
     search.answeredAt = this.parts.context.now;
     searches.delete(search.request.origin);
   }
@@ -221,7 +221,7 @@ export class HistorySearch implements Timer {
 }
 
 /** Returns the state of a search before its sweep. */
-function createResult(): Omit<Search, 'request' | 'excluded' | 'wasRefreshed'> {
+function createResult(): Omit<OriginSearch, 'request' | 'excluded' | 'wasRefreshed'> {
   return { answeredAt: undefined, candidates: [], dialed: [], linkDeadline: undefined };
 }
 

@@ -39,7 +39,7 @@ import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
 import { summarize } from '../rumors/log-entry.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
-import { HistorySearch, type Search } from './history-search.js';
+import { HistorySearch, type OriginSearch } from './history-search.js';
 import { JoinOrder } from './join-order.js';
 
 /** The attempt to get past one missing ID of one origin. Times are monotonic milliseconds. */
@@ -61,7 +61,7 @@ interface Wait {
   /** The latest answer of each neighbor. */
   readonly answers: Map<Peer, Answer>;
   /** The search among the other members, which starts when no neighbor offers the missing ID. */
-  search: Search | undefined;
+  search: OriginSearch | undefined;
 }
 
 interface Answer extends HistoryRange {
