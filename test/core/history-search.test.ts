@@ -9,48 +9,69 @@ import { peer, peers } from './node-harness.js';
 
 const MEMBERS = peers(10);
 
-/** Returns a search for Ann's first rumor, and a function that lets each member answer one sweep with its start. */
+/** Returns a search for Ann's first rumor. In each sweep, the member with port N answers with the start 10 N. */
 function startSearch() {
   const ignore = (): void => undefined;
+  const context = { now: 0, timers: { arm: ignore, armBy: ignore } };
   const parts = {
-    context: { now: 0, timers: { arm: ignore, armBy: ignore } },
+    context,
     settings: DEFAULT_SETTINGS,
     rumors: { nextIdOf: () => 1 },
     vector: { capabilities: 0 },
     sendDirectly: ignore,
   };
+  const dialed: number[] = [];
   const overlay = {
     knowsAllMembers: true,
     listLinkCandidates: () => MEMBERS.map(({ port }) => ({ epoch: String(port) })),
     neighborOf: (epoch: string) => peer(Number(epoch)),
+    requestLink: ({ epoch }: { epoch: string }) => dialed.push(Number(epoch)),
     release: ignore,
   };
   const searches = new HistorySearch(parts as unknown as NodeComponents, overlay as unknown as Overlay);
   const range = (firstId: number) => ({ origin: 'Ann', firstId, nextId: 1_000, publishedAt: undefined });
   const search = searches.start(range(1));
   const sweep = (): void => {
-    searches.fire(0);
+    searches.fire(context.now);
     for (const member of MEMBERS) searches.onOffer([range(10 * member.port)], member);
   };
-  const conclude = (lowestId: number) =>
-    searches.conclude(search, lowestId, new Map(MEMBERS.map((member) => [member, undefined])));
-  return { search, sweep, conclude };
+  /** Concludes the search while the members with the given ports have answered as neighbors. */
+  const conclude = (lowestId: number, ports: readonly number[]): boolean =>
+    searches.conclude(search, lowestId, new Map(ports.map((port) => [peer(port), undefined])));
+  return { context, dialed, sweep, conclude };
 }
 
-test('a search asks the members again if the best member has discarded more rumors since its answer', () => {
-  const { search, sweep, conclude } = startSearch();
+test('a search dials the next member if the best member has discarded more rumors since its answer', () => {
+  const { dialed, sweep, conclude } = startSearch();
   sweep();
-  expect(conclude(25)).toBe(false);
+  expect([conclude(25, [1]), dialed]).toEqual([false, [2]]);
+  expect(conclude(20, [1, 2])).toBe(true);
+});
+
+test('a search dials the best member again if its link has closed', () => {
+  const { dialed, sweep, conclude } = startSearch();
   sweep();
-  expect(search.best?.firstId).toBe(20);
-  expect(conclude(20)).toBe(true);
+  expect(conclude(10, [1, 5])).toBe(true);
+  expect([conclude(50, [5]), dialed]).toEqual([false, [1]]);
 });
 
 test('a search ends although every member keeps discarding rumors', () => {
-  const { sweep, conclude } = startSearch();
-  const outcomes = Array.from({ length: 3 }, () => {
-    sweep();
-    return conclude(500);
+  const { context, dialed, sweep, conclude } = startSearch();
+  sweep();
+  const outcomes = Array.from({ length: 4 }, () => {
+    context.now += 1_000;
+    return conclude(500, dialed);
   });
-  expect(outcomes).toEqual([false, false, true]);
+  expect(outcomes).toEqual([false, false, false, true]);
+  expect(dialed).toEqual([1, 2, 3]);
+});
+
+test('a search asks the members once more if their answers are old', () => {
+  const { context, sweep, conclude } = startSearch();
+  const outcomes = Array.from({ length: 2 }, () => {
+    sweep();
+    context.now += DEFAULT_SETTINGS.historyTimeout;
+    return conclude(10, [1]);
+  });
+  expect(outcomes).toEqual([false, true]);
 });
