@@ -27,6 +27,11 @@ import { type PathProbe, pathProbe } from './message-format.js';
 const PROBE_SIZES = [1_412, 8_912, 65_000];
 /** Bytes of packets that must need a size for each byte of its probe. This ratio bounds the overhead of probing. */
 const TRAFFIC_PER_PROBE_BYTE = 4;
+/**
+ * Period within which that traffic must be sent, in milliseconds. Probes bypass congestion control, so on a slow link
+ * a large probe would delay the keepalives.
+ */
+const DEMAND_PERIOD_MS = 1_000;
 /** Time for which an acknowledged probe allows its size, in milliseconds. */
 const LEASE_MS = 5_000;
 /** Time after an acknowledgment at which the next probe is due, in milliseconds. */
@@ -44,8 +49,9 @@ class ProbedSize {
   allowedUntil = Number.NEGATIVE_INFINITY;
   /** Earliest time of the next probe. */
   dueAt = Number.NEGATIVE_INFINITY;
-  /** Total size of the packets that needed this size since the last probe. */
+  /** Total size of the packets that needed this size since the last probe and since `demandSince`. */
   demandBytes = 0;
+  demandSince = Number.NEGATIVE_INFINITY;
   /** Number of probes since the last acknowledgment. */
   attempts = 0;
   /** Random ID of the unacknowledged probes. They share the ID so that a late acknowledgment still counts. */
@@ -130,6 +136,7 @@ export class PathLayer {
 
   private probeIfDue(size: ProbedSize, to: Peer, wantedBytes: number): void {
     const { now } = this.node.context;
+    if (now - size.demandSince >= DEMAND_PERIOD_MS) [size.demandBytes, size.demandSince] = [0, now];
     size.demandBytes += wantedBytes;
     if (now < size.dueAt || size.demandBytes < TRAFFIC_PER_PROBE_BYTE * size.bytes) return;
     size.demandBytes = 0;

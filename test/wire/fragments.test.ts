@@ -8,6 +8,8 @@ import { TrafficDecoder } from '../../src/testbed/engines/inference/traffic-infe
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type Fragment, Reassembler, splitPacket } from '../../src/wire/fragments.js';
 import { pathProbe } from '../../src/wire/message-format.js';
+import { PathLayer } from '../../src/wire/path-layer.js';
+import { NodeHarness, peer } from '../core/node-harness.js';
 import { seededBytes } from '../support/bytes.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { textOf } from '../support/messages.js';
@@ -97,6 +99,21 @@ describe('fragments and probes at an endpoint', () => {
     const { received, send, drops } = openNode();
     send(pathProbe(7, new Uint8Array(2_000)), pathProbe(8));
     expect([received.map((bytes) => decode(bytes, 'course')), drops()]).toEqual([[pathProbe(7)], { unsolicited: 1 }]);
+  });
+
+  test.each([
+    { interval: 100, probeCount: 1 },
+    { interval: 500, probeCount: 0 },
+  ])('a large packet every $interval ms causes $probeCount probes', ({ interval, probeCount }) => {
+    const harness = new NodeHarness({ peers: [peer(1)], settings: { extensions: true } });
+    harness.receive(peer(1), status([], ALL_ORIGINS, STANDARD_CAPABILITIES));
+    const sent: unknown[] = [];
+    const paths = new PathLayer(harness.node, (packet) => sent.push(packet));
+    for (let count = 0; count < 8; count++) {
+      harness.wait(interval);
+      paths.maxPacketBytes(peer(1), 8_000);
+    }
+    expect(sent).toHaveLength(probeCount);
   });
 
   test('a node without extensions drops fragments and probes', () => {
