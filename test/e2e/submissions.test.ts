@@ -7,7 +7,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ExternalPrograms } from '../../src/testbed/external/build/external-programs.js';
 import { ROOT } from '../architecture/sources.js';
 import { shellProgram } from '../support/external-program.js';
@@ -16,6 +16,9 @@ import { runCommand } from '../support/run-command.js';
 import { inThoroughMode } from '../support/thorough.js';
 import { encodeZip } from '../support/zip-file.js';
 import { TestProcesses } from './test-processes.js';
+
+// On a fresh machine, the first build compiles Go's standard library while the other tests compete for the CPU.
+vi.setConfig({ testTimeout: 400_000 });
 
 const zip = (files: Readonly<Record<string, string>>) =>
   encodeZip(Object.entries(files).map(([name, content]) => ({ name, content })));
@@ -299,16 +302,20 @@ for (const name of ['-gossipAddr=', '-UIPort=']) {
   });
 });
 
-test.concurrent('a sandboxed build cannot modify the shared Go build cache', requires('sandbox', 'go'), async () => {
-  const directory = write('hal', { 'main.go': 'package main\n' });
-  const build = ['go version && test -s "$GOCACHE/README"', 'if echo changed > "$GOCACHE/README"; then exit 1; fi'];
-  const builder = new ExternalPrograms();
-  onTestFinished(() => builder.close());
-  const program = shellProgram('true', { directory, build, isSandboxed: true });
-  await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
-});
+test.concurrent(
+  'a sandboxed build cannot modify the shared Go build cache',
+  requires('sandbox', 'go'),
+  async ({ onTestFinished }) => {
+    const directory = write('hal', { 'main.go': 'package main\n' });
+    const build = ['go version && test -s "$GOCACHE/README"', 'if echo changed > "$GOCACHE/README"; then exit 1; fi'];
+    const builder = new ExternalPrograms();
+    onTestFinished(() => builder.close());
+    const program = shellProgram('true', { directory, build, isSandboxed: true });
+    await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
+  },
+);
 
-test.concurrent('a named pipe in a submission is skipped and does not fail the build', async () => {
+test.concurrent('a named pipe in a submission is skipped and does not fail the build', async ({ onTestFinished }) => {
   const directory = write('ida', { 'main.txt': 'here\n' });
   execFileSync('mkfifo', [join(directory, 'pipe')]);
   const builder = new ExternalPrograms();
