@@ -117,11 +117,13 @@ describe('the startup log line', () => {
   });
 });
 
-test('a node with -output=none -log-level=warn prints only the -ready line', async () => {
+test('a node with -output=none -log-level=warn prints only the -ready line and warnings', async () => {
   const node = await programs.localNode('-output=none', '-log-level=warn');
   expect((await runCommand('send', 'hello', '-a', node.info.uiAddress)).status).toBe(0);
   expect(await node.stop()).toBe(0);
-  expect([node.stdout, node.stderr]).toEqual([expect.stringMatching(/^.*\n$/), '']);
+  expect(node.stdout).toMatch(/^.*\n$/);
+  // The node has no peer that could take over its message.
+  expect(node.stderr).toMatch(/^\S+ warn .* stopped with 1 message .*\n$/);
 });
 
 test('network serve supports --output=json and serves metrics', async () => {
