@@ -1,4 +1,4 @@
-// The text and charts of docs/studies/benchmarks.md. Results appear only in the charts, so the text stays valid.
+// The text and charts of docs/studies/benchmarks.md. Results appear only in charts and tables, so the text stays valid.
 
 export interface Chart {
   /** The chart is written to docs/media/bench-NAME.svg. */
@@ -13,6 +13,30 @@ interface Headline {
   readonly text: string;
   readonly charts: readonly Chart[];
 }
+
+export const JETSTREAM_METHOD = `Five server processes and one Go client process share the machine. The first workload has one publisher of 100-byte
+messages, one watcher on each server, and storage in memory. The other workloads change only what their names state.
+The 100 watchers are spread evenly over the servers, each with its own connection. A run fails unless every watcher
+receives every message once, unchanged and in the order of its sender. The comparison runs one round by default.
+
+- **Messages per second** counts a burst from its first publish call until the last watcher has the last message. Each
+  publisher keeps 1,000 messages in flight. A warm-up burst of a quarter of the size comes first.
+- **Server CPU per delivery** is the CPU time of all servers during the burst. A delivery is one message reaching one
+  watcher.
+- **Median latency** is the time until a single message has reached all watchers, measured after the burst.
+- **Memory per message** is the growth of a server's resident memory during the burst, divided by the number of
+  messages. It includes garbage that has not been collected, so it varies between runs.
+
+| | Peerster | JetStream |
+| --- | --- | --- |
+| Traffic between servers | Encrypted with a cluster key | Not encrypted |
+| Publishing | BatchSendMessages with 250 messages | 250 asynchronous publish calls. A single publisher connects to the stream's leader. |
+| Watching | WatchRumors | A pull consumer without acknowledgments, placed on the watcher's own server |
+| In memory | Acknowledged by the publisher's node | Five replicas, acknowledged by three |
+| On disk | \`-data\` with \`-sync=interval\` and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
+
+The workloads with an MTU of 1,500 run on the loopback interface of a network namespace. That path limits the packet
+size as Ethernet does, but adds no delay or loss.`;
 
 export const HEADLINES: readonly Headline[] = [
   {

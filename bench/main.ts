@@ -1,11 +1,12 @@
 // Entry point of `make bench` and `make bench-check`. run.mjs bundles and starts this file.
 //
 // Both commands run the selected measurements and print each result beside its guard. `make bench` also saves the
-// results and regenerates the benchmark page. `make bench-check` writes nothing and fails if a guard is missed.
+// results and regenerates the benchmark page and the README's table. `make bench-check` writes nothing and fails if a
+// guard is missed.
 
 import { parseArgs } from 'node:util';
 import type { Measurement } from './harness/measurement.js';
-import { writePage } from './harness/report.js';
+import { writePages } from './harness/report.js';
 import { hasFailed, loadResults, type Results, rowResultsOf, saveResults, summarize } from './harness/results.js';
 import { runRounds } from './harness/rounds.js';
 import { formatTable } from './harness/table.js';
@@ -48,7 +49,7 @@ for (const measurement of selected) {
     incomplete.push(measurement.name);
   }
 }
-if (!values.check) console.log(`Wrote ${writePage(results)}.`);
+if (!values.check) console.log(`Wrote ${writePages(results).join(' and ')}.`);
 
 const failed = rowResultsOf(selected, results).filter(hasFailed);
 if (failed.length > 0) console.log(`Failed guards:\n\n${formatTable(failed, 'id')}\n`);

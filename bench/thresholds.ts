@@ -8,6 +8,24 @@ export type Threshold = { readonly atLeast: number } | { readonly atMost: number
 
 /** Thresholds by row ID. A row without a threshold is informational. */
 export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
+  'jetstream.base.rate.ratio': { atLeast: 0.6 },
+  'jetstream.base.cpu.ratio': { atMost: 1.2 },
+  'jetstream.base.latency.ratio': { atMost: 3 },
+  'jetstream.base.memory.peerster': { atMost: 400 },
+  'jetstream.disk.rate.ratio': { atLeast: 0.6 },
+  'jetstream.disk.cpu.ratio': { atMost: 1.2 },
+  'jetstream.disk.latency.ratio': { atMost: 3 },
+  'jetstream.large.rate.ratio': { atLeast: 0.25 },
+  'jetstream.large.cpu.ratio': { atMost: 3 },
+  'jetstream.publishers.rate.ratio': { atLeast: 0.6 },
+  'jetstream.publishers.cpu.ratio': { atMost: 1.2 },
+  'jetstream.watchers.rate.ratio': { atLeast: 0.6 },
+  'jetstream.watchers.cpu.ratio': { atMost: 1.2 },
+  'jetstream.mtu.rate.ratio': { atLeast: 0.6 },
+  'jetstream.mtu.cpu.ratio': { atMost: 1.2 },
+  'jetstream.large-mtu.rate.ratio': { atLeast: 0.25 },
+  'jetstream.large-mtu.cpu.ratio': { atMost: 3 },
+
   'latency.tree.bare-ratio': { atMost: 4 },
   'latency.tree.gossipsub-ratio': { atMost: 0.15 },
   'latency.mongering.gossipsub-ratio': { atMost: 2 },

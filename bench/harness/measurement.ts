@@ -8,10 +8,12 @@ export type Metrics = Readonly<Record<string, number>>;
 export interface Job {
   readonly name: string;
   /**
-   * Set if the job sends no UDP datagrams. Its results then remain valid even if a UDP receive buffer overflows
-   * elsewhere on the machine.
+   * Set if the job's results remain valid when a UDP receive buffer overflows, because the job sends no datagrams or
+   * because recovery from the loss is part of what it measures.
    */
-  readonly hasNoDatagrams?: true;
+  readonly toleratesDrops?: true;
+  /** Returns the reason to skip the job and its rows on this machine, or undefined if the job can run. */
+  readonly checkPrerequisites?: () => string | undefined;
   run(): Promise<Metrics>;
 }
 

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
-const PROGRAM_PATH = 'dist/peerster.cjs';
+export const PROGRAM_PATH = 'dist/peerster.cjs';
 
 /** Runs Node.js and returns the elapsed time in milliseconds. Throws if the exit status is not 0. */
 export async function timeToExit(args: readonly string[]): Promise<number> {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { THRESHOLDS, type Threshold } from '../thresholds.js';
 import { type Distribution, distribution } from './distribution.js';
-import type { Measurement, Round, Row } from './measurement.js';
+import type { Measurement, Row } from './measurement.js';
 import type { Rounds } from './rounds.js';
 
 const RESULTS_PATH = 'bench/results.json';
@@ -39,15 +39,16 @@ export function saveResults(results: Results): void {
   writeFileSync(RESULTS_PATH, `${JSON.stringify(results, round, 2)}\n`);
 }
 
-export function summarize({ rows }: Measurement, { rounds, invalidJobs }: Rounds): Summary {
+export function summarize({ rows }: Measurement, { rounds, invalidJobs, skippedJobs }: Rounds): Summary {
   const summarizeRow = (row: Row): RowSummary => ({
     ...distribution(rounds.map((round) => row.value(round))),
-    ...(jobsReadBy(row, rounds[0] as Round).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
+    ...(jobsReadBy(row).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
   });
+  const measuredRows = rows.filter((row) => !jobsReadBy(row).some((job) => skippedJobs.has(job)));
   const date = new Date().toISOString().slice(0, 10);
   return {
     environment: `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${process.version}, ${date}`,
-    rows: Object.fromEntries(rows.map((row) => [row.id, summarizeRow(row)])),
+    rows: Object.fromEntries(measuredRows.map((row) => [row.id, summarizeRow(row)])),
   };
 }
 
@@ -74,8 +75,9 @@ function verdictOf({ median, isInvalid }: RowSummary, threshold: Threshold | und
 }
 
 /** Returns the names of the jobs that a row uses. Rows do not declare their jobs, so a proxy records the reads. */
-function jobsReadBy(row: Row, round: Round): string[] {
+function jobsReadBy(row: Row): string[] {
   const read: string[] = [];
-  row.value(new Proxy(round, { get: (target, job: string) => (read.push(job), target[job]) }));
+  const anyMetrics = new Proxy({}, { get: () => 1 });
+  row.value(new Proxy({}, { get: (_, job: string) => (read.push(job), anyMetrics) }));
   return read;
 }

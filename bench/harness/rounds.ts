@@ -13,6 +13,8 @@ export interface Rounds {
    * attempt.
    */
   readonly invalidJobs: ReadonlySet<string>;
+  /** Names of the jobs that cannot run on this machine. The rounds have no metrics for these jobs. */
+  readonly skippedJobs: ReadonlySet<string>;
 }
 
 /** Runs every job once per round, so that a temporary slowdown of the machine affects all jobs similarly. */
@@ -23,17 +25,25 @@ export async function runRounds(
 ): Promise<Rounds> {
   const rounds: Round[] = [];
   const invalidJobs = new Set<string>();
+  const skippedJobs = new Set<string>();
+  for (const { name, checkPrerequisites } of measurement.jobs) {
+    const reason = checkPrerequisites?.();
+    if (reason === undefined) continue;
+    log(`${measurement.name}: SKIP ${name}: ${reason}`);
+    skippedJobs.add(name);
+  }
   for (let number = 1; number <= repetitions; number++) {
     log(`${measurement.name}: round ${number} of ${repetitions}`);
     const round: Record<string, Metrics> = {};
     for (const job of measurement.jobs) {
+      if (skippedJobs.has(job.name)) continue;
       const { metrics, lost } = await runJob(job, log);
       if (lost) invalidJobs.add(job.name);
       round[job.name] = metrics;
     }
     rounds.push(round);
   }
-  return { rounds, invalidJobs };
+  return { rounds, invalidJobs, skippedJobs };
 }
 
 /**
@@ -45,7 +55,7 @@ async function runJob(job: Job, log: (line: string) => void): Promise<{ metrics:
     const before = receiveBufferErrorCount() ?? 0;
     const metrics = await job.run();
     const lost = (receiveBufferErrorCount() ?? 0) - before;
-    if (lost === 0 || job.hasNoDatagrams) return { metrics, lost: false };
+    if (lost === 0 || job.toleratesDrops) return { metrics, lost: false };
     log(`  ${job.name}: invalid run, RcvbufErrors increased by ${lost}${attempt < MAX_ATTEMPTS ? '; retrying' : ''}`);
     if (attempt === MAX_ATTEMPTS) return { metrics, lost: true };
   }

@@ -4,6 +4,7 @@ import { emulated } from './emulated.js';
 import { encryption } from './encryption.js';
 import { files } from './files.js';
 import { gossip } from './gossip.js';
+import { jetstream } from './jetstream.js';
 import { latency } from './latency.js';
 import { links } from './links.js';
 import { log } from './log.js';
@@ -14,6 +15,7 @@ import { start } from './start.js';
 import { watch } from './watch.js';
 
 export const MEASUREMENTS: readonly Measurement[] = [
+  jetstream,
   gossip,
   latency,
   encryption,

@@ -40,8 +40,8 @@ export const batch: Measurement = {
   description: `BatchSendMessages of ${BATCH_SIZE} messages of 100 bytes to a peerster node process without peers`,
   repetitions: 3,
   jobs: [
-    { name: 'memory', hasNoDatagrams: true, run: () => run() },
-    { name: 'disk', hasNoDatagrams: true, run: () => withDirectory((directory) => run(`-data=${directory}`)) },
+    { name: 'memory', toleratesDrops: true, run: () => run() },
+    { name: 'disk', toleratesDrops: true, run: () => withDirectory((directory) => run(`-data=${directory}`)) },
   ],
   rows: Object.entries({ memory: 'in-memory log', disk: 'on-disk log' }).flatMap(([job, log]) => [
     metricRow(`batch.${job}.ratio`, `Batches of ${BATCH_SIZE}, ${log}: message rate ÷ SendMessage`, '×', [

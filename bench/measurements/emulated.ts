@@ -27,7 +27,7 @@ const WORKLOADS = {
 const SMALL_NETWORK = { nodes: 100, strategy: 'mongering', workload: { every: '500 ms', messages: 10 } };
 
 function job(name: string, worker: string, params: object): Job {
-  return { name, hasNoDatagrams: true, run: () => callOnce(worker, 'run', params, ['--expose-gc']) };
+  return { name, toleratesDrops: true, run: () => callOnce(worker, 'run', params, ['--expose-gc']) };
 }
 
 function cpuRows(name: string, description: string): Row[] {

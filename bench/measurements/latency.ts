@@ -17,7 +17,7 @@ const PROGRAMS = {
 function jobOf([name, program]: [string, object]): Job {
   const params = { ...program, nodes: 10, topology: 'regular:4', extensions: 1, messages: 400, seed: 5 };
   const run = (): Promise<Metrics> => callOnce('latency', 'run', params);
-  return name === 'gossipsub' ? { name, hasNoDatagrams: true, run } : { name, run };
+  return name === 'gossipsub' ? { name, toleratesDrops: true, run } : { name, run };
 }
 
 /** Installs js-libp2p if it is missing. Returns an error message if the installation fails. */

@@ -20,7 +20,7 @@ export const log: Measurement = {
   name: 'log',
   description: 'Time until `peerster node` is ready with a million messages in its on-disk log',
   repetitions: 1,
-  jobs: [{ name: 'start', hasNoDatagrams: true, run: () => withDirectory(run) }],
+  jobs: [{ name: 'start', toleratesDrops: true, run: () => withDirectory(run) }],
   rows: [
     {
       id: 'log.ready.ratio',

@@ -15,7 +15,7 @@ const checkPrerequisites = (): string | undefined => (findBrowser() === undefine
 
 const job = (name: string, load: object): Job => ({
   name,
-  hasNoDatagrams: true,
+  toleratesDrops: true,
   run: () => callOnce('page', name, load),
 });
 

@@ -1,0 +1,130 @@
+// Runs NATS servers with one JetStream stream that has a replica on every server.
+//
+// The setup avoids work that JetStream does not need for this workload. The routes are not encrypted. A single
+// publisher connects to the leader of the stream. Each consumer runs on the server that its watcher is connected to,
+// keeps its state in memory, and needs no acknowledgments.
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	streamName = "bench"
+	subject    = "m"
+	// A request that arrives before the servers have elected a leader gets no response.
+	setupRequestTimeout = 500 * time.Millisecond
+	// prefetchMessages is four times the default, so that a consumer does not wait for its next pull request.
+	prefetchMessages = 2000
+)
+
+type jetStreamCluster struct {
+	// addresses starts with the client address of the stream's leader.
+	addresses  []string
+	publishers []jetstream.JetStream
+}
+
+func startJetStream() cluster {
+	addresses := freeAddresses(2 * serverCount)
+	c, routeAddresses := &jetStreamCluster{addresses: addresses[:serverCount]}, addresses[serverCount:]
+	var names []string
+	for i, address := range c.addresses {
+		host, port, err := net.SplitHostPort(address)
+		check(err)
+		names = append(names, serverName(i))
+		store := filepath.Join(*directory, serverName(i))
+		startServer(*program, "--name", serverName(i), "--addr", host, "--port", port, "--log", store+".log",
+			"--jetstream", "--store_dir", store, "--cluster_name", "bench", "--cluster", "nats://"+routeAddresses[i],
+			"--routes", "nats://"+strings.Join(routeAddresses, ",nats://"))
+	}
+	leader := slices.Index(names, createStream(c.connect(0)))
+	c.addresses[0], c.addresses[leader] = c.addresses[leader], c.addresses[0]
+	for i := range serverCount {
+		c.publishers = append(c.publishers, c.connect(i))
+	}
+	return c
+}
+
+// createStream creates the stream and returns the name of its leader.
+func createStream(client jetstream.JetStream) (leader string) {
+	config := jetstream.StreamConfig{
+		Name: streamName, Subjects: []string{subject}, Replicas: serverCount, Storage: jetstream.MemoryStorage,
+	}
+	if *onDisk {
+		config.Storage = jetstream.FileStorage
+	}
+	retry(func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), setupRequestTimeout)
+		defer cancel()
+		stream, err := client.CreateStream(ctx, config)
+		if err != nil {
+			return err
+		}
+		if leader = stream.CachedInfo().Cluster.Leader; leader == "" {
+			return fmt.Errorf("stream %q has no leader", streamName)
+		}
+		return nil
+	})
+	return leader
+}
+
+func (c *jetStreamCluster) connect(server int) jetstream.JetStream {
+	var connection *nats.Conn
+	retry(func() (err error) {
+		connection, err = nats.Connect(c.addresses[server], nats.NoReconnect())
+		return err
+	})
+	client, err := jetstream.New(connection)
+	check(err)
+	return client
+}
+
+func (c *jetStreamCluster) watch(server int, receive func([]byte)) {
+	consumer := createLocalConsumer(c.connect(server))
+	_, err := consumer.Consume(
+		func(message jetstream.Msg) { receive(message.Data()) }, jetstream.PullMaxMessages(prefetchMessages))
+	check(err)
+}
+
+// createLocalConsumer creates consumers until JetStream, which places them at random, picks the client's own server.
+func createLocalConsumer(client jetstream.JetStream) jetstream.Consumer {
+	ctx := context.Background()
+	config := jetstream.ConsumerConfig{
+		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: runTimeout,
+	}
+	for {
+		consumer, err := client.CreateConsumer(ctx, streamName, config)
+		check(err)
+		info := consumer.CachedInfo()
+		if info.Cluster.Leader == client.Conn().ConnectedServerName() {
+			return consumer
+		}
+		check(client.DeleteConsumer(ctx, streamName, info.Name))
+	}
+}
+
+func (c *jetStreamCluster) publish(server int, payloads [][]byte) {
+	acknowledgments := make([]jetstream.PubAckFuture, len(payloads))
+	for i, payload := range payloads {
+		var err error
+		acknowledgments[i], err = c.publishers[server].PublishAsync(subject, payload)
+		check(err)
+	}
+	for _, acknowledgment := range acknowledgments {
+		select {
+		case <-acknowledgment.Ok():
+		case err := <-acknowledgment.Err():
+			check(err)
+		}
+	}
+}
