@@ -22,7 +22,7 @@ import (
 const (
 	streamName = "bench"
 	subject    = "m"
-	// A request that arrives before the servers have elected a leader gets no response.
+	// A request gets no response if it arrives before the servers have elected a leader or created their replicas.
 	setupRequestTimeout = 500 * time.Millisecond
 	// prefetchMessages is four times the default, so that a consumer does not wait for its next pull request.
 	prefetchMessages = 2000
@@ -64,9 +64,7 @@ func createStream(client jetstream.JetStream) (leader string) {
 		config.Storage = jetstream.FileStorage
 	}
 	retry(func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), setupRequestTimeout)
-		defer cancel()
-		stream, err := client.CreateStream(ctx, config)
+		stream, err := client.CreateStream(context.Background(), config)
 		if err != nil {
 			return err
 		}
@@ -84,32 +82,41 @@ func (c *jetStreamCluster) connect(server int) jetstream.JetStream {
 		connection, err = nats.Connect(c.addresses[server], nats.NoReconnect())
 		return err
 	})
-	client, err := jetstream.New(connection)
+	client, err := jetstream.New(connection, jetstream.WithDefaultTimeout(setupRequestTimeout))
 	check(err)
 	return client
 }
 
 func (c *jetStreamCluster) watch(server int, receive func([]byte)) {
-	consumer := createLocalConsumer(c.connect(server))
+	client := c.connect(server)
+	var consumer jetstream.Consumer
+	retry(func() (err error) {
+		consumer, err = createLocalConsumer(client)
+		return err
+	})
 	_, err := consumer.Consume(
 		func(message jetstream.Msg) { receive(message.Data()) }, jetstream.PullMaxMessages(prefetchMessages))
 	check(err)
 }
 
 // createLocalConsumer creates consumers until JetStream, which places them at random, picks the client's own server.
-func createLocalConsumer(client jetstream.JetStream) jetstream.Consumer {
+func createLocalConsumer(client jetstream.JetStream) (jetstream.Consumer, error) {
 	ctx := context.Background()
 	config := jetstream.ConsumerConfig{
 		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: runTimeout,
 	}
 	for {
 		consumer, err := client.CreateConsumer(ctx, streamName, config)
-		check(err)
+		if err != nil {
+			return nil, fmt.Errorf("cannot create a consumer: %w", err)
+		}
 		info := consumer.CachedInfo()
 		if info.Cluster.Leader == client.Conn().ConnectedServerName() {
-			return consumer
+			return consumer, nil
 		}
-		check(client.DeleteConsumer(ctx, streamName, info.Name))
+		if err := client.DeleteConsumer(ctx, streamName, info.Name); err != nil {
+			return nil, fmt.Errorf("cannot delete a consumer: %w", err)
+		}
 	}
 }
 
