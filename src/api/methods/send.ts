@@ -76,14 +76,18 @@ export class MessageSender {
    * TOO_FEW_PEERS, REPLICAS_UNAVAILABLE or TIMED_OUT.
    */
   async send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
-    return this.submit({ ...request, messages: [readContent(request, this.context.isInCluster)] }, call);
+    const { destination, requestId, minReplicas, timeout } = request;
+    const messages = [readContent(request, this.context.isInCluster)];
+    return this.submit({ messages, destination, requestId, minReplicas, timeout }, call);
   }
 
   /** Publishes all messages of a batch or none. Throws the errors of `send`, except for NO_ROUTE. */
   async sendBatch(request: BatchSendMessagesRequest, call: CallContext): Promise<BatchSendMessagesResponse> {
     const messages = readBatch(request, this.context.isInCluster);
-    const { id, ...response } = await this.submit({ ...request, messages, destination: '' }, call);
-    return { ...response, firstId: id === 0 ? 0 : id - messages.length + 1, lastId: id };
+    const { requestId, minReplicas, timeout } = request;
+    const submission = { messages, destination: '', requestId, minReplicas, timeout };
+    const { origin, epoch, id, resumeToken } = await this.submit(submission, call);
+    return { origin, epoch, firstId: id === 0 ? 0 : id - messages.length + 1, lastId: id, resumeToken };
   }
 
   /** Publishes a request and returns the response for its last message. */
@@ -155,12 +159,12 @@ export class MessageSender {
     if (requestId === '') return this.publish(submission, wait, call.signal);
     // The separator is an unpaired surrogate, which a valid message cannot contain.
     const text = messages.map(contentKey).join('\uD800');
-    const content = destination === '' ? text : `${destination}\0${text}`;
+    const hash = fingerprint(destination === '' ? text : `${destination}\0${text}`);
     // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the
     // server's shutdown signal instead of the call's signal. Only the wait for the backlog ends with the first call,
     // with an error that tells the retries to try again.
-    return this.responses.getOrRun(requestId, content, () =>
-      this.publish(submission, wait, this.context.shutdownSignal, { requestId, fingerprint: fingerprint(content) }),
+    return this.responses.getOrRun(requestId, hash, () =>
+      this.publish(submission, wait, this.context.shutdownSignal, { requestId, fingerprint: hash }),
     );
   }
 

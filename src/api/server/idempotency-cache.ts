@@ -1,6 +1,5 @@
 // Caches results by request ID so that a retried request does not take effect twice.
 
-import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { apiError } from '../api-error.js';
 
@@ -20,10 +19,11 @@ export class IdempotencyCache<Result> {
   constructor(private readonly capacity: number = LIMITS.requestIds) {}
 
   /**
-   * Returns the cached response for `id`, or calls `run` and caches its result. Throws REQUEST_ID_REUSED if the ID was
-   * used for a different request, and INVALID_REQUEST if the ID is too long.
+   * Returns the cached response for `id`, or calls `run` and caches its result. `request` is the fingerprint of the
+   * request. Throws REQUEST_ID_REUSED if the ID was used for a different request, and INVALID_REQUEST if the ID is too
+   * long.
    */
-  getOrRun(id: string, request: string, run: () => Promise<Result>): Promise<Result> {
+  getOrRun(id: string, request: number, run: () => Promise<Result>): Promise<Result> {
     if (id.length > LIMITS.requestIdLength) {
       const error = apiError(
         'INVALID_REQUEST',
@@ -33,8 +33,8 @@ export class IdempotencyCache<Result> {
       throw Object.assign(error, { limitName: 'requestIdLength' });
     }
     const cached = this.entries.get(id);
-    if (cached === undefined) return this.remember(id, fingerprint(request), run());
-    if (cached.request !== fingerprint(request))
+    if (cached === undefined) return this.remember(id, request, run());
+    if (cached.request !== request)
       throw apiError(
         'REQUEST_ID_REUSED',
         (term) =>

@@ -24,6 +24,7 @@ import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
 import type { NodeHandler, ReadonlyServiceContext } from '../../api/service-context.js';
 import { sanitizeFileName } from '../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
+import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { fromHex, toHex } from '../../core/hashing/hash.js';
 import { MIN_EVIDENCE_AGE_MS } from '../../core/peers/reachability.js';
 import { createContent, textOf } from '../../core/protocol/content.js';
@@ -135,7 +136,7 @@ function createMessageSender(
       );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
-    return responses.getOrRun(requestId, content, () => publish(node, request, onPublish));
+    return responses.getOrRun(requestId, fingerprint(content), () => publish(node, request, onPublish));
   };
 }
 
