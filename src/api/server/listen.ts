@@ -94,7 +94,12 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
     );
   const host = checkBindHost(options);
   const access = await openAccess(options);
-  const server = createServer({ interceptors: [confirmStreamEnds, passDeadline], ...connectionLimits() });
+  const server = createServer({
+    interceptors: [confirmStreamEnds, passDeadline],
+    // Channelz records statistics for every call and message, and this server does not expose them.
+    'grpc.enable_channelz': 0,
+    ...connectionLimits(),
+  });
   const methods = handled.map((method) => instrumentMethod(method, options));
   for (const method of methods)
     server.add({ call: toRawDefinition(method) }, {
@@ -153,11 +158,23 @@ function toRawDefinition({
   const codec = {
     requestSerialize: keep,
     requestDeserialize: keep,
-    responseSerialize: keep,
+    responseSerialize: avoidCopy,
     responseDeserialize: keep,
   };
   return { path, requestStream, responseStream, ...codec, options: {} };
 }
+
+/**
+ * Returns the ArrayBuffer of a large response that fills its buffer. nice-grpc passes the result to `Buffer.from`, which
+ * copies a Uint8Array, once for every watcher, but only wraps an ArrayBuffer.
+ */
+function avoidCopy(bytes: Uint8Array): Uint8Array {
+  const canWrap = bytes.length >= MIN_WRAPPED_BYTES && bytes.length === bytes.buffer.byteLength;
+  return canWrap ? (bytes.buffer as unknown as Uint8Array) : bytes;
+}
+
+/** Size from which `Buffer.from` allocates memory for a copy, instead of using its pool. */
+const MIN_WRAPPED_BYTES = Buffer.poolSize / 2;
 
 /** Adapts a method with a single response to the gRPC library, which expects a promise instead of a stream. */
 function toUnaryHandler({ call }: RpcMethod) {
