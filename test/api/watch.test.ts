@@ -2,8 +2,9 @@
 
 import * as fc from 'fast-check';
 import { Status } from 'nice-grpc';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { decodePosition } from '../../src/api/messages/resume-token.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { MessageKind, type Node } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
@@ -20,15 +21,64 @@ test('the first WatchRumors response confirms the subscription and carries a res
   expect(decodePosition(resumeToken)).toBe(1);
 });
 
-test('a watcher that is up to date receives each message in a separate response with a resume token', async () => {
+test('a watcher that is up to date receives all ready messages in one response, each with its resume token', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchRumors({}));
   await watch.next();
   for (const text of ['a', 'b', 'c']) control.accept('bob', text);
   control.notifyChange();
-  const responses = [await watch.next(), await watch.next(), await watch.next()];
-  expect(responses.map((response) => messagesOf(response).map(({ text }) => text))).toEqual([['a'], ['b'], ['c']]);
-  expect(responses.map(({ resumeToken }) => decodePosition(resumeToken))).toEqual([1, 2, 3]);
+  const response = await watch.next();
+  const messages = messagesOf(response);
+  expect(messages.map(({ text }) => text)).toEqual(['a', 'b', 'c']);
+  expect(messages.map(({ resumeToken }) => decodePosition(resumeToken))).toEqual([1, 2, 3]);
+  expect(response.resumeToken).toBe((await client.getNode({})).node?.resumeToken);
+});
+
+test('watchers read each log entry once per filter, and receive only the messages of their own filter', async () => {
+  const { client, control } = await startTestServer();
+  const origins = ['', '', '', 'bob', 'bob', 'cid'];
+  const watches = origins.map((origin) => stepReader(client.watchRumors({ filter: { origin } })));
+  await Promise.all(watches.map((watch) => watch.next()));
+  for (const origin of ['bob', 'cid', 'bob']) control.accept(origin, origin);
+  const at = vi.spyOn(control.log, 'at');
+  control.notifyChange();
+  const responses = await Promise.all(watches.map((watch) => watch.next()));
+  expect(responses.map((response) => messagesOf(response).map(({ offset }) => Number(offset)))).toEqual([
+    [1, 2, 3],
+    [1, 2, 3],
+    [1, 2, 3],
+    [1, 3],
+    [1, 3],
+    [2],
+  ]);
+  expect(at.mock.calls.filter(([position]) => position === 0)).toHaveLength(3);
+});
+
+test('a watcher does not receive a shared response that lacks newer messages', async () => {
+  const { client, control } = await startTestServer();
+  const watches = [1, 2].map(() => stepReader(client.watchRumors({})));
+  await Promise.all(watches.map((watch) => watch.next()));
+  control.accept('bob', 'a');
+  control.notifyChange();
+  await Promise.all(watches.map((watch) => watch.next()));
+  control.accept('bob', 'b');
+  const late = stepReader(client.watchRumors(BEGINNING));
+  await late.next();
+  expect(messagesOf(await late.next()).map(({ text }) => text)).toEqual(['a', 'b']);
+});
+
+test('watchers that catch up from different positions reach a common position after one response', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 1_000; i++) control.accept('bob', 'x');
+  const { messages } = await client.listMessages({ pageSize: 3 });
+  const positions = await Promise.all(
+    messages.map(async ({ resumeToken }) => {
+      const watch = stepReader(client.watchRumors({ resumeToken }));
+      await watch.next();
+      return decodePosition((await watch.next()).resumeToken);
+    }),
+  );
+  expect(positions).toEqual(Array(3).fill(LIMITS.batchMessages));
 });
 
 test('a watcher that is catching up receives all messages in order, in batches', async () => {

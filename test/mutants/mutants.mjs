@@ -79,9 +79,9 @@ export const MUTANTS = [
   },
   {
     name: 'resumed-watch-repeats-message',
-    file: 'src/api/service-context.ts',
-    find: 'toBatchResponse([message], message.resumeToken)',
-    replace: 'toBatchResponse([message], this.resumeTokenAt(position))',
+    file: 'src/api/watch-responses.ts',
+    find: 'encodeBatchResponse(found, token, this.source)',
+    replace: 'encodeBatchResponse(found, encodeResumeToken(log, incarnation, next - 1), this.source)',
     testFile: 'test/api/watch.test.ts',
   },
 

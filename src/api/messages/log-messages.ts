@@ -2,7 +2,7 @@
 
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { toPublicContent } from '../../core/protocol/content.js';
+import { NO_ATTRIBUTES } from '../../core/protocol/content.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { clusterRequiredError, validateAttribute } from '../../core/protocol/validation.js';
 import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js';
@@ -25,11 +25,16 @@ const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
  * @param resumeToken Token that resumes reading after this entry.
  */
 export function toMessage(entry: VisibleEntry, wallTime: (at: number) => number, resumeToken: string): NodeMessage {
-  return {
+  const { origin, epoch } = splitOrigin(entry.origin);
+  const payload = entry.content?.payload ?? '';
+  const isText = typeof payload === 'string';
+  const message = {
     kind: KINDS[entry.kind],
-    ...splitOrigin(entry.origin),
+    origin,
+    epoch,
     id: entry.id,
-    ...toPublicContent(entry.content),
+    text: isText ? payload : '',
+    data: isText ? undefined : payload,
     gap: entry.gap && toGap(entry.gap),
     receivedFrom: entry.receivedFrom === undefined ? '' : formatAddress(entry.receivedFrom),
     acceptTime: toTimestamp(wallTime(entry.at)),
@@ -38,6 +43,7 @@ export function toMessage(entry: VisibleEntry, wallTime: (at: number) => number,
     resumeToken,
     node: '',
   };
+  return Object.assign(message, entry.content?.attributes ?? NO_ATTRIBUTES);
 }
 
 export function toGap({ firstId, lastId, reason }: SkippedRange): Gap {

@@ -8,6 +8,8 @@ import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { MessageLog } from '../../core/rumors/log.js';
 import { summarize } from '../../core/rumors/log-entry.js';
+import type { VisibleEntry } from '../../node/log-reader.js';
+import { readText } from '../../wire/protobuf.js';
 
 /** A sequence of consecutively numbered entries, such as a node's message log or a network's event log. */
 interface NumberedLog {
@@ -29,26 +31,47 @@ const CODES = new TextEncoder().encode(DIGITS);
 // Character offsets at which the three fields of a resume token end.
 const [POSITION_END, CHECKSUM_END, INCARNATION_END] = [7, 12, 17];
 
-/** Reusable buffer for the character codes of a token. Encoding must be fast because every message has a token. */
-const tokenBuffer = new Array<number>(INCARNATION_END).fill(0);
+export const RESUME_TOKEN_BYTES = INCARNATION_END;
+
+/** Reusable buffer for the character codes of a token. */
+const tokenBuffer = new Uint8Array(RESUME_TOKEN_BYTES);
 
 /**
  * Returns the resume token for a client that has read all entries before `position`. The token is valid for any method
  * and filter that reads the same log.
  */
 export function encodeResumeToken(log: NumberedLog, incarnation: string, position: number): string {
-  write(position, 0, POSITION_END);
-  write(checksumAt(log, position - 1), POSITION_END, CHECKSUM_END);
-  write(hashIncarnation(incarnation), CHECKSUM_END, INCARNATION_END);
-  return String.fromCharCode(...tokenBuffer);
+  writeToken(tokenBuffer, 0, position, checksumAt(log, position - 1), incarnation);
+  return readText(tokenBuffer, 0, RESUME_TOKEN_BYTES);
 }
 
-function write(value: number, from: number, to: number): void {
-  let rest = value;
-  for (let at = to - 1; at >= from; at--) {
-    tokenBuffer[at] = CODES[rest % 64] as number;
-    rest = Math.floor(rest / 64);
-  }
+/** Returns the same token as `encodeResumeToken` for the position after an entry, without reading the log again. */
+export function encodeResumeTokenAfter(entry: VisibleEntry, incarnation: string): string {
+  writeResumeTokenAfter(tokenBuffer, 0, entry, incarnation);
+  return readText(tokenBuffer, 0, RESUME_TOKEN_BYTES);
+}
+
+/** Writes the characters of `encodeResumeTokenAfter` to a buffer. This must be fast because every message has a token. */
+export function writeResumeTokenAfter(
+  target: Uint8Array,
+  offset: number,
+  { position, origin, id, content, gap }: VisibleEntry,
+  incarnation: string,
+): void {
+  writeToken(target, offset, position + 1, checksumOf(origin, id, content?.payload ?? gap?.reason ?? ''), incarnation);
+}
+
+function writeToken(target: Uint8Array, offset: number, position: number, checksum: number, incarnation: string): void {
+  // A position has up to 42 bits, so it is written in two parts.
+  writeDigits(target, offset, offset + POSITION_END - 5, Math.floor(position / 2 ** 30));
+  writeDigits(target, offset + POSITION_END - 5, offset + POSITION_END, position % 2 ** 30);
+  writeDigits(target, offset + POSITION_END, offset + CHECKSUM_END, checksum);
+  writeDigits(target, offset + CHECKSUM_END, offset + INCARNATION_END, hashIncarnation(incarnation));
+}
+
+/** Writes a value of at most 30 bits, which is five digits. */
+function writeDigits(target: Uint8Array, from: number, to: number, value: number): void {
+  for (let at = to - 1, rest = value; at >= from; at--, rest >>>= 6) target[at] = CODES[rest & 63] as number;
 }
 
 /** Returns the log position that a resume token encodes, which is the zero-based index of the next entry to read. */
@@ -127,20 +150,29 @@ function checksumAt(log: NumberedLog, position: number): number {
   if (!(log instanceof MessageLog)) return 1;
   const entry = log.at(position);
   const { origin, id } = summarize(entry);
-  const payload = entry.kind === 'gap' ? entry.gap.reason : entry.message.content.payload;
-  return mix(mix(id, origin, origin.length), payload, 24) >>> 2 || 1;
+  return checksumOf(origin, id, entry.kind === 'gap' ? entry.gap.reason : entry.message.content.payload);
 }
 
-/**
- * Mixes a prefix of `value` into a hash, with one multiplication per element. The general-purpose `fingerprint` hash
- * is not used because it made watches about 10% slower.
- */
-function mix(hash: number, value: string | Uint8Array, maxLength: number): number {
-  let mixed = hash;
-  for (let at = 0; at < value.length && at < maxLength; at++)
-    mixed = Math.imul(
-      mixed ^ (typeof value === 'string' ? value.charCodeAt(at) : (value[at] as number)),
-      2_654_435_761,
-    );
+/** Number of characters or bytes of a payload that the checksum covers. */
+const CHECKSUM_PREFIX_LENGTH = 24;
+
+/** Uses one multiplication per element. The general-purpose `fingerprint` hash made watches about 10% slower. */
+function checksumOf(origin: string, id: number, payload: string | Uint8Array): number {
+  const hash = mixText(id, origin, origin.length);
+  const length = Math.min(payload.length, CHECKSUM_PREFIX_LENGTH);
+  return (typeof payload === 'string' ? mixText(hash, payload, length) : mixBytes(hash, payload, length)) >>> 2 || 1;
+}
+
+const MIX_MULTIPLIER = 2_654_435_761;
+
+function mixText(hash: number, text: string, length: number): number {
+  let mixed = hash | 0;
+  for (let at = 0; at < length; at++) mixed = Math.imul(mixed ^ text.charCodeAt(at), MIX_MULTIPLIER);
+  return mixed ^ (mixed >>> 15);
+}
+
+function mixBytes(hash: number, bytes: Uint8Array, length: number): number {
+  let mixed = hash | 0;
+  for (let at = 0; at < length; at++) mixed = Math.imul(mixed ^ (bytes[at] as number), MIX_MULTIPLIER);
   return mixed ^ (mixed >>> 15);
 }

@@ -13,7 +13,6 @@ import type {
   ListMessagesResponse,
   VersionVectorEntry,
   WatchRumorsRequest,
-  WatchRumorsResponse,
 } from '../../gen/peerster/v1/node.js';
 import {
   awaitChange,
@@ -24,7 +23,7 @@ import {
 } from '../../node/control/change-notifier.js';
 import type { NodeClock } from '../../node/control/node-control.js';
 import { resolveOrigin } from '../../node/control/version-vector.js';
-import { type EntryFilter, type ReadLimits, readLog } from '../../node/log-reader.js';
+import { readLog } from '../../node/log-reader.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { validateEpoch } from '../../text/origin.js';
 import { textSize } from '../../wire/protobuf.js';
@@ -39,7 +38,7 @@ import {
   type StartPosition,
   tokenExpiredError,
 } from '../messages/resume-token.js';
-import { type NodeHandler, type ReadonlyServiceContext, toBatchResponse } from '../service-context.js';
+import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
 
 const PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: LIMITS.pageMessages };
 
@@ -116,14 +115,13 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
   const start = resolveStart(context, request);
   const filter = toEntryFilter(request.filter, context.isInCluster);
   let position = start.position;
+  const group = context.watchGroups.join(filter);
   const waiter = context.notifier.register(signal);
   let isProgressDue = false;
-  const startTimer = (): NodeJS.Timeout =>
-    setInterval(() => {
-      isProgressDue = true;
-      waiter.wake();
-    }, interval);
-  let progressTimer = startTimer();
+  const progressTimer = setInterval(() => {
+    isProgressDue = true;
+    waiter.wake();
+  }, interval);
   const { clock } = context.control;
   let readAt = clock.now();
   try {
@@ -133,14 +131,13 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();
-      const { messages, next } = readNextResponse(context, position, filter);
-      position = next;
-      if (messages !== undefined) readAt = clock.now();
-      if (messages !== undefined || isProgressDue) {
-        yield messages ?? { event: { $case: 'progress', value: {} }, resumeToken: context.resumeTokenAt(position) };
+      let response: Uint8Array | undefined;
+      if (position < context.log.end) ({ response, next: position } = group.read(position));
+      if (response !== undefined) readAt = clock.now();
+      if (response !== undefined || isProgressDue) {
+        yield response ?? { event: { $case: 'progress', value: {} }, resumeToken: context.resumeTokenAt(position) };
         isProgressDue = false;
-        clearInterval(progressTimer);
-        progressTimer = startTimer();
+        progressTimer.refresh();
       } else if (position < context.log.end) await setImmediate();
       else
         await (request.advanceTime
@@ -150,6 +147,7 @@ export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = a
   } finally {
     clearInterval(progressTimer);
     context.notifier.unregister(waiter);
+    group.leave();
   }
 };
 
@@ -178,42 +176,6 @@ function resolveStart(
 ): StartPosition {
   if (resumeToken !== '') return resolveResumeToken(resumeToken, log, incarnation);
   return { position: fromBeginning ? log.oldest : log.end, logReset: false };
-}
-
-/** Minimum number of unread log entries at which the server starts sending messages to a watcher in batches. */
-const BATCH_THRESHOLD = 16;
-const SINGLE_READ_LIMITS: ReadLimits = { messages: 1, bytes: 1, entries: BATCH_THRESHOLD };
-/**
- * Limits for one batch of messages. The `entries` limit prevents a filter that matches few messages from scanning for
- * so long that other calls are delayed.
- */
-const BATCH_READ_LIMITS: ReadLimits = { messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes, entries: 8_192 };
-
-/**
- * Returns the next response for a watcher at `position`, and the watcher's new position. The response is undefined if
- * none of the scanned entries matched, even though unscanned entries may remain.
- */
-function readNextResponse(
-  context: ReadonlyServiceContext,
-  position: number,
-  filter: EntryFilter,
-): { messages: WatchRumorsResponse | Uint8Array | undefined; next: number } {
-  const { log } = context;
-  const isCatchingUp = log.end - position >= BATCH_THRESHOLD;
-  const { found, position: next } = readLog(
-    log,
-    position,
-    filter,
-    isCatchingUp ? BATCH_READ_LIMITS : SINGLE_READ_LIMITS,
-  );
-  const [first] = found;
-  if (first === undefined) return { messages: undefined, next };
-  return {
-    messages: isCatchingUp
-      ? toBatchResponse(found.map(context.toMessage), context.resumeTokenAt(next))
-      : context.responseFor(first),
-    next,
-  };
 }
 
 /**

@@ -223,7 +223,7 @@ export const LIMITS = {
    * than 4 MiB.
    */
   pageBytes: 1_048_576,
-  /** Maximum number of messages in one WatchRumors response while the watch catches up. */
+  /** Maximum number of messages in one WatchRumors response. */
   batchMessages: 128,
   /** Approximate maximum size of one WatchRumors response, in bytes. Each stream buffers about 16 responses. */
   batchBytes: 32_768,
