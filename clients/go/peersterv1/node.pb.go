@@ -2716,8 +2716,8 @@ func (x *Subscribed) GetVirtualTime() bool {
 // A group of messages that is delivered in one WatchRumors response.
 type MessageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The messages, in log order. A batch normally contains one message, but can contain up to 128 while the stream is
-	// catching up.
+	// The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+	// 128. The node never delays a message to fill a batch.
 	Messages      []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

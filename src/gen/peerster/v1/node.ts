@@ -1238,8 +1238,8 @@ export interface Subscribed {
 /** A group of messages that is delivered in one WatchRumors response. */
 export interface MessageBatch {
   /**
-   * The messages, in log order. A batch normally contains one message, but can contain up to 128 while the stream is
-   * catching up.
+   * The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+   * 128. The node never delays a message to fill a batch.
    */
   messages: NodeMessage[];
 }

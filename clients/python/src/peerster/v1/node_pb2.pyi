@@ -1449,8 +1449,8 @@ class MessageBatch(google.protobuf.message.Message):
     MESSAGES_FIELD_NUMBER: builtins.int
     @property
     def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
-        """The messages, in log order. A batch normally contains one message, but can contain up to 128 while the stream is
-        catching up.
+        """The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+        128. The node never delays a message to fill a batch.
         """
 
     def __init__(

@@ -1288,8 +1288,8 @@ export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
  */
 export type MessageBatch = Message<"peerster.v1.MessageBatch"> & {
   /**
-   * The messages, in log order. A batch normally contains one message, but can contain up to 128 while the stream is
-   * catching up.
+   * The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
+   * 128. The node never delays a message to fill a batch.
    *
    * @generated from field: repeated peerster.v1.NodeMessage messages = 1;
    */
