@@ -7,7 +7,7 @@ const LIVE_MESSAGES = 20_000;
 const BACKLOG_MESSAGES = 100_000;
 /**
  * Maximum number of messages that the publisher may get ahead of the watcher. With a larger lead, the watcher would
- * fall behind and receive several messages per response.
+ * fall behind, and the measurement would repeat the one for a backlog.
  */
 const MAX_LEAD_MESSAGES = 8;
 
