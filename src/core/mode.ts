@@ -5,6 +5,7 @@ import type { Content } from './protocol/content.js';
 import type { DropReason } from './protocol/events.js';
 import type { Dialect, HistoryRange, Packet, Rumor, Status, StatusContent } from './protocol/packet.js';
 import type { Peer } from './protocol/peer.js';
+import type { RumorRun } from './protocol/rumor-run.js';
 import type { RestoredState } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
 import type { OriginPolicy } from './rumors/rumor-store.js';
@@ -27,8 +28,8 @@ export interface Mode extends OriginPolicy {
   readonly areIdsFinal: boolean;
   /** Throws INVALID_STATE if the other nodes cannot carry a content. */
   checkContent?(content: Content): void;
-  /** Creates and accepts this node's next rumor, which is a route rumor if `content` is undefined. */
-  issue(content: Content | undefined, request: PublishedRequest | undefined): Rumor;
+  /** Creates and accepts this node's next rumors. `request` belongs to the first one. See `RumorStore.issue`. */
+  issue(contents: readonly (Content | undefined)[], request: PublishedRequest | undefined): RumorRun;
 
   // Receiving.
 
@@ -36,8 +37,8 @@ export interface Mode extends OriginPolicy {
   validate(packet: Packet): DropReason | undefined;
   /** Takes over a rumor that must not be stored now, and returns whether it did. */
   intercept(rumor: Rumor, from: Peer): boolean;
-  /** Called for a rumor that this node has accepted, or that collides with a stored rumor. */
-  onReceived(rumor: Rumor, from: Peer, isCollision: boolean): void;
+  /** Called for a run that this node has accepted, or for one rumor that collides with a stored rumor. */
+  onReceived(run: RumorRun, from: Peer, isCollision: boolean): void;
   /** Called for each packet that a course node would read as a Status. */
   onStatus(packet: StatusContent, from: Peer): void;
   endIteration?(): void;

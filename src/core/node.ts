@@ -44,6 +44,7 @@ import {
   type Rumor,
   type Want,
 } from './protocol/packet.js';
+import { lastOf, type RumorRun } from './protocol/rumor-run.js';
 import type { Settings } from './protocol/settings.js';
 import { validateAttributes, validatePacket, validatePayload } from './protocol/validation.js';
 import type { PositionedMessage } from './rumors/held-messages.js';
@@ -122,13 +123,29 @@ export class Node {
    * @param bytes Size of the datagram. Pass 0 for all but the first packet of a datagram.
    */
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
-    const reason = validatePacket(packet) ?? this.parts.mode.validate(packet) ?? this.dispatch(packet, from, bytes);
+    this.handle(packet, from, bytes, undefined);
+  }
+
+  /** Processes the rumors of a bundle in order, one run at a time. The parameters are as for `receive`. */
+  receiveBundle(rumors: readonly Rumor[], from: Peer, bytes: number): void {
+    for (let at = 0; at < rumors.length; ) {
+      const run = this.parts.rumors.findRun(rumors, at);
+      this.handle(run[0], from, at === 0 ? bytes : 0, run);
+      at += run.length;
+    }
+  }
+
+  /** Validates and dispatches a packet. If the packet is the first rumor of `run`, the outcome applies to the run. */
+  private handle(packet: Packet, from: Peer, bytes: number, run: RumorRun | undefined): void {
+    const reason =
+      validatePacket(packet) ?? this.parts.mode.validate(packet) ?? this.dispatch(packet, from, bytes, run);
+    if (typeof reason !== 'string') return;
     // The event is emitted without checking `wants`, because the host always counts drops.
-    if (typeof reason === 'string') this.parts.emit({ kind: 'dropped', reason, from, bytes: 0 });
+    for (let count = run?.length ?? 1; count > 0; count--) this.parts.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }
 
   /** Passes a valid packet to its protocol. Returns the reason if the packet is dropped. */
-  private dispatch(packet: Packet, from: Peer, bytes: number): DropReason | void {
+  private dispatch(packet: Packet, from: Peer, bytes: number, run: RumorRun | undefined): DropReason | void {
     const { broadcast, membership, parts } = this;
     // The packets of membership must not make their sender a peer.
     if (isLinkPacket(packet)) return membership ? membership.overlay.receive(packet, from) : this.decline(packet, from);
@@ -152,7 +169,7 @@ export class Node {
     switch (packet.kind) {
       case 'rumor':
       case 'routeRumor':
-        return broadcast.isDeciding(packet.origin, from) ? 'busy' : this.receiveRumor(packet, from);
+        return broadcast.isDeciding(packet.origin, from) ? 'busy' : this.receiveRun(run ?? [packet], from);
       case 'tree':
         return broadcast.receiveTreeStatus(packet, from);
       case 'checkpoint':
@@ -177,9 +194,9 @@ export class Node {
     }
   }
 
-  private receiveRumor(rumor: Rumor, from: Peer): DropReason | void {
-    const reason = this.broadcast.receiver.receive(rumor, from);
-    this.handover?.onRumor(rumor, from);
+  private receiveRun(run: RumorRun, from: Peer): DropReason | void {
+    const reason = this.broadcast.receiver.receive(run, from);
+    this.handover?.onRumor(lastOf(run), from);
     return reason;
   }
 
@@ -237,15 +254,28 @@ export class Node {
    *   if the node is draining.
    */
   publish(message: string | Content, request?: PublishedRequest): number {
+    return this.publishBatch([typeof message === 'string' ? createContent(message) : message], request);
+  }
+
+  /**
+   * Publishes one or more messages under consecutive IDs, or none if it throws. See `publish`.
+   *
+   * @param request The client request of the first message. The other messages get the following indexes.
+   * @returns The position of the last message in the log.
+   */
+  publishBatch(contents: readonly Content[], request?: PublishedRequest): number {
     this.checkAccepting();
-    const content = typeof message === 'string' ? createContent(message) : message;
-    this.parts.mode.checkContent?.(content);
-    validateAttributes(content);
-    validatePayload(content);
+    let checked: Content | undefined;
+    for (const content of contents) {
+      this.parts.mode.checkContent?.(content);
+      if (content.attributes !== checked?.attributes) validateAttributes(content);
+      validatePayload(content);
+      checked = content;
+    }
     this.log.checkDiskSpace();
-    const position = this.log.next;
-    if (this.simpleMode === undefined) this.broadcast.publish(content, request);
-    else this.simpleMode.publish(content);
+    const position = this.log.next + contents.length - 1;
+    if (this.simpleMode === undefined) this.broadcast.publish(contents, request);
+    else for (const content of contents) this.simpleMode.publish(content);
     return position;
   }
 

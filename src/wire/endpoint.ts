@@ -174,8 +174,12 @@ export function datagramOverheadBytes(cluster: string | undefined, isEncrypted: 
  * packet.
  */
 export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Peer, bytes: number): void {
-  if (datagram.kind !== 'bundle' && datagram.kind !== 'strategyMessage') return node.receive(datagram, from, bytes);
-  for (const [index, packet] of unbundle(datagram).entries()) node.receive(packet, from, index === 0 ? bytes : 0);
+  if (datagram.kind === 'bundle') {
+    node.receiveBundle(datagram.rumors, from, bytes);
+    if (datagram.tree !== undefined) node.receive(datagram.tree, from, datagram.rumors.length === 0 ? bytes : 0);
+  } else if (datagram.kind === 'strategyMessage')
+    for (const [index, packet] of unbundle(datagram).entries()) node.receive(packet, from, index === 0 ? bytes : 0);
+  else node.receive(datagram, from, bytes);
 }
 
 /** Passes a fragment or a probe of `bytes` bytes to a node's path layer, and delivers the packet that it completes. */

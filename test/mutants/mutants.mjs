@@ -36,7 +36,7 @@ export const MUTANTS = [
   {
     name: 'buffered-rumors-are-never-released',
     file: 'src/core/rumors/rumor-store.ts',
-    find: 'this.accept(origin, due.rumor, due.from);\n    this.onUnbuffered',
+    find: 'this.accept(origin, [due.rumor], due.from);\n    this.onUnbuffered',
     replace: '    return undefined;\n    this.onUnbuffered',
     testFile: 'test/core/rumors.test.ts',
   },

@@ -181,13 +181,13 @@ export class MessageSender {
     await control.ready(signal);
     if (destination !== '')
       await awaitRoute(control, { text: toPrivateText(messages[0] as Content), destination }, signal);
-    const publishAt = (node: Node, index: number): number => {
-      const content = messages[index] as Content;
+    /** Publishes the messages from `index` up to `end`, and returns the log position of the last one. */
+    const publishRange = (node: Node, index: number, end: number): number => {
       if (index === 0 && !node.simple) checkRemainingIds(node, messages);
       const publish = (): number =>
         destination === ''
-          ? node.publish(content, request && { requestId: request.requestId, index })
-          : node.services.sendPrivate(toPrivateText(content), destination);
+          ? node.publishBatch(messages.slice(index, end), request && { requestId: request.requestId, index })
+          : node.services.sendPrivate(toPrivateText(messages[index] as Content), destination);
       if (storage === undefined || request === undefined) return publish();
       return storage.withRequest({ ...request, index, count: messages.length }, publish);
     };
@@ -195,8 +195,8 @@ export class MessageSender {
     // time does not advance here, so each message can be its own step, as it is in a replay of the network.
     const publishAll = (): SendMessageResponse => {
       const published = control.clock.isVirtual
-        ? messages.map((_, index) => control.command((node) => publishAt(node, index)))
-        : control.command((node) => messages.map((_, index) => publishAt(node, index)));
+        ? messages.map((_, index) => control.command((node) => publishRange(node, index, index + 1)))
+        : [control.command((node) => publishRange(node, 0, messages.length))];
       const position = published.at(-1) as number;
       const { origin, id } = summarize(this.context.log.at(position));
       this.onPublish(submission);

@@ -23,8 +23,9 @@ export class Acknowledgments implements Timer {
     private readonly sender: Sender,
   ) {}
 
-  /** Records that a rumor from the peer needs an acknowledgment. */
-  add(session: Session, rumor: Rumor, isNew: boolean): void {
+  /** Records that a run of `count` rumors from the peer, which ends with `rumor`, needs an acknowledgment. */
+  add(session: Session, rumor: Rumor, isNew: boolean, count: number): void {
+    session.unacknowledgedCount += count;
     if (session.unacknowledged.push(rumor) === 1) (this.pending ??= []).push(session);
     if (isNew) session.hasNewRumor = true;
   }
@@ -49,7 +50,7 @@ export class Acknowledgments implements Timer {
   private tryDelay(session: Session): boolean {
     const { now, timers } = this.parts.context;
     const { ackDelay } = this.parts.settings;
-    if (ackDelay === 0 || session.unacknowledged.length >= MAX_DELAYED_RUMORS || !this.isDelayAllowed(session))
+    if (ackDelay === 0 || session.unacknowledgedCount >= MAX_DELAYED_RUMORS || !this.isDelayAllowed(session))
       return false;
     session.ackDueAt ??= now + ackDelay;
     if (session.ackDueAt <= now) return false;
@@ -87,6 +88,7 @@ export class Acknowledgments implements Timer {
         context.outbox.send(fullStatusFor(this.parts, peer, [...origins]), peer);
     }
     session.unacknowledged = [];
+    session.unacknowledgedCount = 0;
     session.hasNewRumor = false;
     session.ackDueAt = undefined;
     this.sender.closeIfIdle(session);

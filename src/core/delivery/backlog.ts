@@ -10,7 +10,8 @@
 // Without such a neighbor, publishing never waits and retention applies as usual. Waiting would stop a lone or
 // partitioned node for as long as it stays alone.
 
-import { type MessageRumor, messageSize } from '../protocol/packet.js';
+import { messageSize } from '../protocol/packet.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import type { PositionedMessage } from '../rumors/held-messages.js';
 import { MessageIndex } from '../rumors/message-index.js';
 import type { Origin } from '../rumors/origin.js';
@@ -21,7 +22,10 @@ import type { ProgressTracker } from './progress-tracker.js';
 export class Backlog {
   /** Total size of the messages that this run has published, in bytes. */
   private publishedBytes = 0;
-  /** For each message of this run that is in memory, the value of `publishedBytes` before the message. */
+  /**
+   * For the last ID of each published batch that is in memory, the value of `publishedBytes` before the batch. The bytes
+   * of a batch therefore count toward the backlog until a neighbor has the whole batch.
+   */
   private readonly offsets = new MessageIndex();
 
   constructor(
@@ -49,9 +53,9 @@ export class Backlog {
       .reduce((first, own) => Math.min(first, own.positionFrom(progress.replicatedEnd(own))), Number.POSITIVE_INFINITY);
   }
 
-  onPublished(message: MessageRumor): void {
-    this.offsets.add(message.id, this.publishedBytes);
-    this.publishedBytes += messageSize(message);
+  onPublished(run: RumorRun): void {
+    this.offsets.add(lastOf(run).id, this.publishedBytes);
+    for (const rumor of run) if (rumor.kind === 'rumor') this.publishedBytes += messageSize(rumor);
   }
 
   /** Holds a message that the log has evicted if it is part of the backlog, and releases those that no longer are. */

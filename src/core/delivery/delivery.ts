@@ -14,6 +14,7 @@ import type { Session, Transfer } from '../peers/session.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { Capability, type Checkpoint, type Rumor, type Status, type Want } from '../protocol/packet.js';
+import type { RumorRun } from '../protocol/rumor-run.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
@@ -68,28 +69,28 @@ export class Delivery {
     return this.sender.isLoaded;
   }
 
-  /** Counts a published or received rumor toward the node's load. */
-  onAccepted(): void {
-    this.sender.load.record(this.parts.context.now);
+  /** Counts published or received rumors toward the node's load. */
+  onAccepted(count: number): void {
+    this.sender.load.record(this.parts.context.now, count);
   }
 
   /**
-   * Sends a rumor to a peer, or queues the rumor if the send window is full. Rumors that the peer is known to have
-   * already are sent at no more than `redundantRate`.
+   * Sends a run to a peer, and queues the part that does not fit in the send window. Rumors that the peer is known to
+   * have already are sent at no more than `redundantRate`.
    *
    * @param isNew False if the rumor is being forwarded again after a coin flip. The rumor then has a lower priority,
    *   and it counts as redundant if it came from this peer or if the peer has sent gossip since it arrived.
-   * @returns Whether the rumor was sent now.
+   * @returns Whether any of the rumors was sent now.
    */
-  offer(rumor: Rumor, to: Peer, isNew = true): boolean {
-    return this.sender.offer(rumor, to, isNew, this.streamReceiver?.wasStreamed(rumor) === true);
+  offer(run: RumorRun, to: Peer, isNew = true): boolean {
+    return this.sender.offer(run, to, isNew, this.streamReceiver?.wasStreamed(run[0]) === true);
   }
 
   /** Offers a rumor to the first `MAX_OFFERED_PEERS` peers, so that it is replicated quickly. */
   offerToAll(rumor: Rumor, except?: Peer): void {
     const { peers } = this.parts;
     for (let at = 0; at < Math.min(peers.count, MAX_OFFERED_PEERS); at++)
-      if (peers.at(at) !== except) this.offer(rumor, peers.at(at));
+      if (peers.at(at) !== except) this.offer([rumor], peers.at(at));
   }
 
   /**
@@ -108,11 +109,11 @@ export class Delivery {
     for (const peer of this.parts.peers.validated) if (peer !== except) this.sendImmediately(rumor, peer);
   }
 
-  /** Schedules the acknowledgment of a received rumor. */
-  acknowledge(rumor: Rumor, from: Peer, isNew: boolean): void {
+  /** Schedules the acknowledgment of a received rumor, or of a run of `count` rumors that ends with it. */
+  acknowledge(rumor: Rumor, from: Peer, isNew: boolean, count = 1): void {
     const session = this.sender.open(from);
     if (session === undefined) return;
-    this.acknowledgments.add(session, rumor, isNew);
+    this.acknowledgments.add(session, rumor, isNew, count);
     if (this.isLoaded) this.recordPeerHas(rumor, from);
     // A peer that has just delivered a new rumor may be asked for more without waiting (G15).
     else if (isNew) session.requestedAt = undefined;

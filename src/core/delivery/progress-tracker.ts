@@ -296,7 +296,7 @@ export class ProgressTracker implements Timer {
     if (!peers.hasCapability(peer, Capability.bundles)) {
       const origin = origins[context.random.below(origins.length)] as Origin;
       const newest = origin.get(origin.nextId - 1);
-      if (newest !== undefined) this.node.delivery.offer(newest, peer);
+      if (newest !== undefined) this.node.delivery.offer([newest], peer);
       return;
     }
     for (let at = 0; at < origins.length; at += MAX_STATUS_ENTRIES) {

@@ -20,6 +20,7 @@ import { LoadMeter, Pacer } from '../peers/meters.js';
 import { Session, type Transfer } from '../peers/session.js';
 import { Capability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import type { NodeComponents } from './components.js';
@@ -173,31 +174,37 @@ export class Sender implements Timer, StreamListener {
 
   // Sending rumors.
 
-  /** See `Delivery.offer`. `wasStreamed` means that a stream has delivered the rumor to this node. */
-  offer(rumor: Rumor, to: Peer, isNew: boolean, wasStreamed: boolean): boolean {
+  /** See `Delivery.offer`. `wasStreamed` means that a stream has delivered the run to this node. */
+  offer(run: RumorRun, to: Peer, isNew: boolean, wasStreamed: boolean): boolean {
     const { context, rumors, settings } = this.parts;
-    const origin = rumors.find(rumor.origin);
+    const origin = rumors.find(run[0].origin);
     const session = origin && this.open(to);
     if (origin === undefined || session === undefined) return false;
-    const nextId = (session.nextIds[origin.slot] ??= rumor.id);
+    const nextId = (session.nextIds[origin.slot] ??= run[0].id);
     const transfer = session.transfers.get(origin);
-    if (transfer !== undefined && transfer.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
-    if ((nextId > rumor.id || (!isNew && this.isKnownToHave(to, rumor))) && !this.allowsRedundant()) return false;
     const stream = this.streams?.get(to);
-    if (rumor.id >= nextId && rumor.id < (stream?.endOf(origin) ?? 0)) return false;
-    const mustFollowStream =
-      rumor.id >= nextId && (wasStreamed ? this.canStream(to) : stream?.hasUnsent(origin) === true);
-    if (mustFollowStream || !(isNew ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
-      // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
-      // timeout. The peer's next Status will reveal what it is missing.
-      if (nextId > rumor.id || (session.state === 'silent' && !mustFollowStream)) return false;
-      if (!this.canStream(to)) session.enqueue(origin, true);
-      else if (isNew) this.stream(session, origin, nextId, rumor.id + 1, wasStreamed ? 'relay' : 'push');
-      return false;
+    const streamEnd = stream?.endOf(origin) ?? 0;
+    const mustFollowStream = wasStreamed ? this.canStream(to) : stream?.hasUnsent(origin) === true;
+    let isSent = false;
+    for (const rumor of run) {
+      const isMissing = rumor.id >= nextId;
+      if (transfer !== undefined && transfer.sentAt(rumor.id) > context.now - settings.ackTimeout) continue;
+      if ((!isMissing || (!isNew && this.isKnownToHave(to, rumor))) && !this.allowsRedundant()) continue;
+      if (isMissing && rumor.id < streamEnd) continue;
+      const hasSpace = isNew ? this.hasWindowSpace(session) : this.mayRepeat(session);
+      if (isMissing && (mustFollowStream || !hasSpace)) {
+        // Do not queue rumors for an unresponsive peer, because the queue would refill the send window after every
+        // timeout. The peer's next Status will reveal what it is missing.
+        if (session.state === 'silent' && !mustFollowStream) break;
+        if (!this.canStream(to)) session.enqueue(origin, true);
+        else if (isNew) this.stream(session, origin, nextId, lastOf(run).id + 1, wasStreamed ? 'relay' : 'push');
+        break;
+      }
+      if (!hasSpace) continue;
+      if (isNew ? this.monger(session, origin, rumor) : this.send(session, origin, rumor)) isSent = true;
+      else if (isNew) probeUnvalidatedPeer(this.parts, to, rumor, origin);
     }
-    const isSent = isNew ? this.monger(session, origin, rumor) : this.send(session, origin, rumor);
     if (isSent) this.schedule(session);
-    else if (isNew) probeUnvalidatedPeer(this.parts, to, rumor, origin);
     return isSent;
   }
 

@@ -9,6 +9,7 @@ import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { invalidRequest, type PeersterError } from '../protocol/errors.js';
 import { type Rumor, type Status, type StrategyMessage, strategyCapabilityBits } from '../protocol/packet.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
 import type { Dissemination } from './dissemination.js';
@@ -50,17 +51,17 @@ class CustomStrategy implements Dissemination {
     run(() => (this.strategy = create(this.node)));
   }
 
-  onPublished(rumor: Rumor): void {
-    this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
+  onPublished(run: RumorRun): void {
+    for (const rumor of run) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
   }
 
-  onNew(rumor: Rumor, from: Peer): void {
-    this.delivery.acknowledge(rumor, from, true);
-    this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
+  onNew(run: RumorRun, from: Peer): void {
+    this.delivery.acknowledge(lastOf(run), from, true, run.length);
+    for (const rumor of run) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
-    this.onNew(rumor, from);
+    this.onNew([rumor], from);
     if (!this.isRepairDisabled) this.delivery.sendToAll(rumor, from);
   }
 

@@ -6,6 +6,7 @@ import type { DeliveryListener } from '../delivery/sender.js';
 import type { Neighbor } from '../peers/neighbor.js';
 import type { Peer } from '../protocol/context.js';
 import type { Rumor, Status, StrategyMessage, TreeStatus } from '../protocol/packet.js';
+import type { RumorRun } from '../protocol/rumor-run.js';
 import type { Origin } from '../rumors/origin.js';
 
 /**
@@ -17,10 +18,10 @@ import type { Origin } from '../rumors/origin.js';
 export interface Dissemination extends DeliveryListener {
   /** The layer through which the strategy sends and acknowledges rumors. */
   readonly delivery: Delivery;
-  /** Called when this node publishes a rumor. */
-  onPublished(rumor: Rumor): void;
-  /** Called when a new rumor arrives from a peer. */
-  onNew(rumor: Rumor, from: Peer): void;
+  /** Called when this node publishes rumors. */
+  onPublished(run: RumorRun): void;
+  /** Called when new rumors arrive from a peer. */
+  onNew(run: RumorRun, from: Peer): void;
   /**
    * Called when a message replaces a route rumor (a rumor without a payload) that has the same ID. Anti-entropy cannot
    * detect that a peer is missing such a message, so by default it is acknowledged and sent to all peers.

@@ -18,6 +18,7 @@ import { Delivery } from '../delivery/delivery.js';
 import type { Peer } from '../protocol/context.js';
 import type { Rumor, Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import type { Dissemination } from './dissemination.js';
 import { EarlyStatuses } from './early-statuses.js';
 
@@ -51,13 +52,13 @@ export class Mongering implements Dissemination {
     this.delivery = options.delivery ?? new Delivery(parts, this);
   }
 
-  onPublished(rumor: Rumor): void {
-    this.spread(rumor, undefined);
+  onPublished(run: RumorRun): void {
+    for (const rumor of run) this.spread(rumor, undefined);
   }
 
-  onNew(rumor: Rumor, from: Peer): void {
-    this.delivery.acknowledge(rumor, from, true);
-    this.spread(rumor, from);
+  onNew(run: RumorRun, from: Peer): void {
+    this.delivery.acknowledge(lastOf(run), from, true, run.length);
+    for (const rumor of run) this.spread(rumor, from);
   }
 
   onKnown(rumor: Rumor, from: Peer): void {
@@ -94,7 +95,7 @@ export class Mongering implements Dissemination {
       if (peer === undefined) return;
       if (chosen.includes(peer)) continue;
       chosen.push(peer);
-      this.delivery.offer(rumor, peer);
+      this.delivery.offer([rumor], peer);
     }
   }
 
@@ -107,7 +108,7 @@ export class Mongering implements Dissemination {
     this.coin ??= random.fork('coin');
     const heads = isAlwaysHeads || this.coin.chance(this.parts.settings.coin);
     const to = heads ? this.pick(after) : undefined;
-    const isSent = to !== undefined && this.delivery.offer(rumor, to, false);
+    const isSent = to !== undefined && this.delivery.offer([rumor], to, false);
     if (!isSent) this.stop(rumor);
     if (outbox.wants('coin')) outbox.emit({ kind: 'coin', heads, rumor, to: isSent ? to : undefined });
   }

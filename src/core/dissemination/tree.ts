@@ -46,6 +46,7 @@ import {
   want,
 } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import type { Origin } from '../rumors/origin.js';
 import type { Dissemination } from './dissemination.js';
 import { Mongering } from './mongering.js';
@@ -71,7 +72,7 @@ export class Tree implements Dissemination, StatusPolicy {
    * The new rumors that arrived in the current event-loop iteration. They are forwarded when the iteration ends,
    * because forwarding depends on the distance to the origin, which a later packet in the same iteration may report.
    */
-  private arrived: { readonly rumor: Rumor; readonly from: Peer }[] | undefined;
+  private arrived: { readonly run: RumorRun; readonly from: Peer }[] | undefined;
   /** Created when a rumor is first sent to a peer that does not support trees. */
   private fallback: Mongering | undefined;
   /**
@@ -89,21 +90,23 @@ export class Tree implements Dissemination, StatusPolicy {
 
   // Receiving and forwarding rumors.
 
-  onPublished(rumor: Rumor): void {
-    this.branchOf(this.parts.rumors.find(rumor.origin) as Origin).onPublished(this.parts.context.now);
-    this.spread(rumor, undefined);
+  onPublished(run: RumorRun): void {
+    this.branchOf(this.parts.rumors.find(run[0].origin) as Origin).onPublished(this.parts.context.now);
+    this.spread(run, undefined);
   }
 
-  onNew(rumor: Rumor, from: Peer): void {
+  /** Handles new rumors. A run arrives at one time by one path, so it is one observation of the tree's quality. */
+  onNew(run: RumorRun, from: Peer): void {
+    const rumor = lastOf(run);
     const origin = this.parts.rumors.find(rumor.origin) as Origin;
     const link = this.linkTo(from);
     const hasParentDelivered = this.branchOf(origin).onNew(rumor.id, link?.peer, this.parts.context.now);
     if (hasParentDelivered !== undefined) this.losses.record(!hasParentDelivered);
     for (const { peer, at } of this.missingRumors?.remove(origin.name, rumor.id) ?? [])
       this.considerParent(origin, rumor.id, peer, at);
-    if (link === undefined) this.delivery.acknowledge(rumor, from, true);
+    if (link === undefined) this.delivery.acknowledge(rumor, from, true, run.length);
     else this.acknowledge(rumor, origin, link);
-    (this.arrived ??= []).push({ rumor, from });
+    (this.arrived ??= []).push({ run, from });
   }
 
   /** Handles a duplicate or out-of-order rumor. In Plumtree, a duplicate triggers a PRUNE (see `acknowledge`). */
@@ -124,7 +127,7 @@ export class Tree implements Dissemination, StatusPolicy {
   endIteration(): void {
     const { arrived } = this;
     this.arrived = undefined;
-    if (arrived !== undefined) for (const { rumor, from } of arrived) this.spread(rumor, from);
+    if (arrived !== undefined) for (const { run, from } of arrived) this.spread(run, from);
     this.announcements.endIteration();
   }
 
@@ -140,13 +143,13 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Sends a new rumor to the neighbors that have asked for its origin's rumors or are probably missing it (eager push).
-   * Some of the other neighbors are only told that this node has the rumor (lazy push).
+   * Sends new rumors to the neighbors that have asked for their origin or are probably missing them (eager push).
+   * Some of the other neighbors are only told that this node has the rumors (lazy push).
    */
-  private spread(rumor: Rumor, from: Peer | undefined): void {
+  private spread(run: RumorRun, from: Peer | undefined): void {
     const { peers, rumors } = this.parts;
     const { validated } = peers;
-    const origin = rumors.find(rumor.origin);
+    const origin = rumors.find(run[0].origin);
     if (origin === undefined) return;
     const first = validated.length > MAX_ADVERTISED_PEERS ? this.random.below(validated.length) : 0;
     let advertised = 0;
@@ -161,12 +164,12 @@ export class Tree implements Dissemination, StatusPolicy {
       const isUnknown = !this.supportsTrees(peer) && !peers.areCapabilitiesKnown(peer) && !this.delivery.isSilent(peer);
       this.hasUnknownPeers ||= isUnknown;
       const link = this.linkTo(peer);
-      if (isUnknown && from === undefined) this.delivery.offer(rumor, peer);
+      if (isUnknown && from === undefined) this.delivery.offer(run, peer);
       else if (link === undefined) needsMongering = true;
-      else if (this.shouldPush(link, origin, from === undefined)) this.pushEagerly(rumor, origin, link);
+      else if (this.shouldPush(link, origin, from === undefined)) this.pushEagerly(run, origin, link);
       else if (advertised++ < MAX_ADVERTISED_PEERS || !link.isServedElsewhere) this.pushLazily(origin, link);
     }
-    if (needsMongering) this.mongering.spread(rumor, from);
+    if (needsMongering) for (const rumor of run) this.mongering.spread(rumor, from);
   }
 
   /**
@@ -181,9 +184,9 @@ export class Tree implements Dissemination, StatusPolicy {
     return !branch.isChosen(link.peer) && this.firstRumors.shouldSend(branch.hops, neighbors, 1 + this.extraParents);
   }
 
-  /** Sends a rumor. A neighbor that has stated no preference is also told its distance from the origin. */
-  private pushEagerly(rumor: Rumor, origin: Origin, link: TreeLink): void {
-    const isSent = this.delivery.offer(rumor, link.peer);
+  /** Sends a run. A neighbor that has stated no preference is also told its distance from the origin. */
+  private pushEagerly(run: RumorRun, origin: Origin, link: TreeLink): void {
+    const isSent = this.delivery.offer(run, link.peer);
     if (link.subscriptions[origin.slot] !== undefined) this.announcements.piggyback(link);
     else if (isSent) this.announcements.addUrgent(link, origin.name);
     else this.pushLazily(origin, link);

@@ -25,6 +25,7 @@ import {
   type StatusContent,
 } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
+import type { RumorRun } from '../protocol/rumor-run.js';
 import { hasValidOrigins } from '../protocol/validation.js';
 import type { RestoredState } from '../rumors/log.js';
 import type { Origin } from '../rumors/origin.js';
@@ -68,10 +69,15 @@ export class ClusterMode implements Mode {
 
   // Epochs and their order.
 
-  issue(content: Content | undefined, request: PublishedRequest | undefined): Rumor {
-    const { requestId = '', index: requestIndex = 0 } = request ?? {};
-    const previous = content && this.takePreviousEpoch();
-    return this.parts.rumors.issue(content, { publishedAt: this.parts.wallTime, requestId, requestIndex, previous });
+  issue(contents: readonly (Content | undefined)[], request: PublishedRequest | undefined): RumorRun {
+    const { rumors, wallTime: publishedAt } = this.parts;
+    const previous = contents[0] && this.takePreviousEpoch();
+    return rumors.issue(contents, (index) => ({
+      publishedAt,
+      requestId: request?.requestId ?? '',
+      requestIndex: request === undefined ? 0 : request.index + index,
+      previous: index === 0 ? previous : undefined,
+    }));
   }
 
   /** Describes the epoch of the node's last message before the restart. Only the first call can return an epoch. */
@@ -119,11 +125,12 @@ export class ClusterMode implements Mode {
   }
 
   /** Reports a name conflict if another epoch of this node's name has published since this node started. */
-  onReceived(rumor: Rumor, from: Peer): void {
+  onReceived(run: RumorRun, from: Peer): void {
     const { name, outbox } = this.parts.context;
-    if (nodeNameOf(rumor.origin) !== name) return;
-    const isConcurrent = rumor.origin === this.origin || (rumor.cluster?.publishedAt ?? 0) > this.parts.wallStartTime;
-    if (isConcurrent && outbox.wants('name-conflict')) outbox.emit({ kind: 'name-conflict', rumor, from });
+    if (nodeNameOf(run[0].origin) !== name || !outbox.wants('name-conflict')) return;
+    for (const rumor of run)
+      if (rumor.origin === this.origin || (rumor.cluster?.publishedAt ?? 0) > this.parts.wallStartTime)
+        outbox.emit({ kind: 'name-conflict', rumor, from });
   }
 
   isValidOrigin(name: string): boolean {

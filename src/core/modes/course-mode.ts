@@ -29,6 +29,7 @@ import {
   want,
 } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
+import type { RumorRun } from '../protocol/rumor-run.js';
 import { checkPlainText, hasValidOrigins } from '../protocol/validation.js';
 import type { RestoredState } from '../rumors/log.js';
 import type { Origin } from '../rumors/origin.js';
@@ -90,10 +91,10 @@ export class CourseMode implements Mode {
     return true;
   }
 
-  issue(content: Content | undefined): Rumor {
-    const rumor = this.parts.rumors.issue(content, undefined);
-    this.recovery?.onIssued(rumor.id);
-    return rumor;
+  issue(contents: readonly (Content | undefined)[]): RumorRun {
+    const run = this.parts.rumors.issue(contents);
+    for (const { id } of run) this.recovery?.onIssued(id);
+    return run;
   }
 
   onStatus(packet: StatusContent, from: Peer): void {
@@ -121,8 +122,11 @@ export class CourseMode implements Mode {
     if (name === this.origin) this.recovery?.onSkipping();
   }
 
-  onReceived(rumor: Rumor, from: Peer, isCollision: boolean): void {
-    if (rumor.origin !== this.origin) return;
+  onReceived(run: RumorRun, from: Peer, isCollision: boolean): void {
+    if (run[0].origin === this.origin) for (const rumor of run) this.onOwnRumorReceived(rumor, from, isCollision);
+  }
+
+  private onOwnRumorReceived(rumor: Rumor, from: Peer, isCollision: boolean): void {
     if (isCollision) {
       this.parts.rumors.log.durable?.onConflict();
       this.recovery?.onConflict(rumor.id);

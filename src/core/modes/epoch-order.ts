@@ -14,6 +14,7 @@ import { joinOrigin, nodeNameOf } from '../protocol/epoch.js';
 import type { GapReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type PreviousEpoch, type Rumor, type Want, want } from '../protocol/packet.js';
+import type { RumorRun } from '../protocol/rumor-run.js';
 import type { Timer } from '../protocol/timers.js';
 import { CatchUpMonitor } from '../rumors/catch-up-monitor.js';
 import type { Origin } from '../rumors/origin.js';
@@ -40,7 +41,7 @@ interface HeldMessage {
 
 /** The parts of `Broadcast` that `EpochOrder` uses. */
 export interface EpochOrderHost {
-  readonly receiver: { handle(rumor: Rumor, from: Peer): void; ignore(rumor: Rumor, from: Peer): void };
+  readonly receiver: { handle(run: RumorRun, from: Peer): void; ignore(rumor: Rumor, from: Peer): void };
   skipOrigin(origin: Origin, nextId: number, reason: GapReason, from: Peer): void;
 }
 
@@ -97,7 +98,7 @@ export class EpochOrder implements Timer {
       for (const { rumor, from, previous, link } of [...this.held.values()]) {
         if (this.nextIdOf(previous) <= link.lastId) continue;
         this.held.delete(rumor.origin);
-        this.host.receiver.handle(rumor, from);
+        this.host.receiver.handle([rumor], from);
       }
     }
   }
@@ -140,7 +141,7 @@ export class EpochOrder implements Timer {
     this.held.delete(rumor.origin);
     const { context, peers } = this.parts;
     if (!peers.isValidated(from)) context.outbox.emit({ kind: 'dropped', reason: 'unsolicited', from, bytes: 0 });
-    else if (this.skip(previous, link, from)) this.host.receiver.handle(rumor, from);
+    else if (this.skip(previous, link, from)) this.host.receiver.handle([rumor], from);
   }
 
   /** Skips the unavailable end of a previous epoch. Returns false if the origin table has no room for the epoch. */

@@ -24,7 +24,7 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 
 export interface Publisher {
   /** Publishes a message under this node's next ID. */
-  publish(content: Content): void;
+  publish(contents: readonly Content[]): void;
   /** Called when the node may start assigning IDs. */
   onSettled(): void;
 }
@@ -305,7 +305,7 @@ export class SequenceRecovery implements Timer {
     const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
     this.conflictingIds = this.displaced = undefined;
     this.confirm();
-    for (const { content } of messages) this.publisher.publish(content);
+    for (const { content } of messages) this.publisher.publish([content]);
   }
 }
 

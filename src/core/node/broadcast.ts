@@ -73,22 +73,22 @@ export class Broadcast {
 
   // Publishing.
 
-  /** Creates this node's next rumor and starts disseminating it. Without content, it is a route rumor. */
-  publish(content: Content | undefined, request?: PublishedRequest): void {
+  /** Creates this node's next rumors and starts disseminating them. An undefined content yields a route rumor. */
+  publish(contents: readonly (Content | undefined)[], request?: PublishedRequest): void {
     const { outbox } = this.parts.context;
-    if (content !== undefined && outbox.wants('client'))
-      outbox.emit({ kind: 'client', content, destination: undefined });
-    const rumor = this.parts.mode.issue(content, request);
-    if (rumor.kind === 'rumor') this.backlog.onPublished(rumor);
-    this.delivery.onAccepted();
-    this.strategy.onPublished(rumor);
+    if (outbox.wants('client'))
+      for (const content of contents) if (content) outbox.emit({ kind: 'client', content, destination: undefined });
+    const run = this.parts.mode.issue(contents, request);
+    if (run[0].kind === 'rumor') this.backlog.onPublished(run);
+    this.delivery.onAccepted(run.length);
+    this.strategy.onPublished(run);
   }
 
   /** Publishes a route rumor, unless the node may not assign IDs yet, has run out of IDs or cannot save it. */
   issueRoute(): void {
     const { mode, rumors } = this.parts;
     const canSave = rumors.log.durable?.full === undefined && !rumors.log.isWriteBufferFull;
-    if (mode.isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && canSave) this.publish(undefined);
+    if (mode.isSettled && rumors.nextIdOf(mode.origin) <= LIMITS.maxRumorId && canSave) this.publish([undefined]);
   }
 
   /** Publishes the first route rumor if route rumors are enabled. */

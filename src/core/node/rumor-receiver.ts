@@ -1,12 +1,14 @@
 // The receive path for rumors: store, learn the route and notify the dissemination strategy.
 //
-// Accepting a rumor can release later rumors from the reorder buffer.
+// Each step runs once per run of rumors (see `RumorStore.findRun`). Only new messages form runs of several rumors.
+// Accepting a run can release later rumors from the reorder buffer.
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Dissemination } from '../dissemination/dissemination.js';
 import type { Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import type { Rumor } from '../protocol/packet.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
 import { type MemberGraph, RoutingTable } from '../unicast/routing-table.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
@@ -20,11 +22,12 @@ export class RumorReceiver {
     this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings, node);
   }
 
-  /** Processes a rumor from a peer. Returns the reason if the rumor is dropped. */
-  receive(rumor: Rumor, from: Peer): DropReason | void {
+  /** Processes a run from a peer. Returns the reason if the run is dropped. */
+  receive(run: RumorRun, from: Peer): DropReason | void {
+    const rumor = run[0];
     const { mode, rumors, stalls } = this.parts;
     const reason = rumors.screen(rumor, from);
-    if (reason === undefined) return mode.intercept(rumor, from) ? undefined : this.handle(rumor, from);
+    if (reason === undefined) return mode.intercept(rumor, from) ? undefined : this.handle(run, from);
     this.node.strategy.delivery.acknowledge(rumor, from, false);
     if (reason === 'origins-full') stalls?.onDropped(rumor, reason);
     return reason;
@@ -37,29 +40,38 @@ export class RumorReceiver {
     this.node.strategy.onKnown(rumor, from);
   }
 
-  /** Stores and disseminates a rumor that the mode has let pass. */
-  handle(rumor: Rumor, from: Peer): void {
+  /** Stores and disseminates a run that the mode has let pass. */
+  handle(run: RumorRun, from: Peer): void {
     const { context, mode, rumors, stalls } = this.parts;
-    const result = rumors.receive(rumor, from);
-    if (result === 'new' || result === 'replaced' || result === 'early') {
+    const rumor = run[0];
+    const result = rumors.receive(run, from);
+    if (result === 'new' || result === 'replaced') return this.accept(run, from, result === 'replaced');
+    if (result === 'early') {
       if (context.outbox.wants('rumor')) context.outbox.emit({ kind: 'rumor', rumor, from, isNew: true });
-      return result === 'early' ? this.disseminate(rumor, from) : this.accept(rumor, from, result === 'replaced');
+      return this.disseminate(run, from);
     }
     this.ignore(rumor, from);
-    if (result === 'collision') mode.onReceived(rumor, from, true);
+    if (result === 'collision') mode.onReceived(run, from, true);
     if (result === 'recovered') return this.node.strategy.delivery.offerToAll(rumor, from);
     if (result === 'known' || result === 'buffered') return;
     stalls?.onDropped(rumor, result);
     context.outbox.emit({ kind: 'dropped', reason: result, from, bytes: 0 });
   }
 
-  private accept(rumor: Rumor, from: Peer, isReplacement: boolean): void {
-    this.routes.learn(rumor, from);
-    if (isReplacement) this.disseminateReplacement(rumor, from);
-    else this.disseminate(rumor, from);
-    this.parts.mode.onReceived(rumor, from, false);
+  private accept(run: RumorRun, from: Peer, isReplacement: boolean): void {
+    const { outbox } = this.parts.context;
+    // The last rumor determines the route, but the course's output has a RUMOR line and a DSDV line for every rumor.
+    if (outbox.wants('rumor') || outbox.wants('route'))
+      for (const rumor of run) {
+        if (outbox.wants('rumor')) outbox.emit({ kind: 'rumor', rumor, from, isNew: true });
+        this.routes.learn(rumor, from);
+      }
+    else this.routes.learn(lastOf(run), from);
+    if (isReplacement) this.disseminateReplacement(run[0], from);
+    else this.disseminate(run, from);
+    this.parts.mode.onReceived(run, from, false);
     // A message that replaces a route rumor does not advance the origin's next ID.
-    if (!isReplacement) this.releaseBuffered(rumor.origin);
+    if (!isReplacement) this.releaseBuffered(run[0].origin);
   }
 
   /** Accepts the buffered rumors of an origin that are no longer waiting for an earlier rumor. */
@@ -69,20 +81,20 @@ export class RumorReceiver {
     for (let next = this.parts.rumors.release(name); next !== undefined; next = this.parts.rumors.release(name)) {
       if (!isSpread && outbox.wants('released')) outbox.emit({ kind: 'released', rumor: next.rumor, from: next.from });
       this.routes.learn(next.rumor, next.from);
-      if (!isSpread) this.disseminate(next.rumor, next.from);
-      this.parts.mode.onReceived(next.rumor, next.from, false);
+      if (!isSpread) this.disseminate([next.rumor], next.from);
+      this.parts.mode.onReceived([next.rumor], next.from, false);
     }
   }
 
-  private disseminate(rumor: Rumor, from: Peer): void {
+  private disseminate(run: RumorRun, from: Peer): void {
     const { strategy } = this.node;
-    strategy.delivery.onAccepted();
-    strategy.onNew(rumor, from);
+    strategy.delivery.onAccepted(run.length);
+    strategy.onNew(run, from);
   }
 
   private disseminateReplacement(rumor: Rumor, from: Peer): void {
     const { strategy } = this.node;
-    strategy.delivery.onAccepted();
+    strategy.delivery.onAccepted(1);
     if (strategy.onReplaced !== undefined) return strategy.onReplaced(rumor, from);
     strategy.delivery.acknowledge(rumor, from, true);
     strategy.delivery.sendToAll(rumor, from);

@@ -9,9 +9,9 @@ export class LoadMeter {
   private count = 0;
   private previousCount = 0;
 
-  record(now: number): void {
+  record(now: number, count: number): void {
     this.advanceTo(now);
-    this.count++;
+    this.count += count;
   }
 
   isHigh(now: number): boolean {

@@ -105,8 +105,10 @@ export class Session {
 
   // Receiving rumors.
 
-  /** The rumors from the peer that this node has not acknowledged yet. */
+  /** The last rumor of each run from the peer that this node has not acknowledged yet. */
   unacknowledged: Rumor[] = [];
+  /** Number of rumors in those runs. */
+  unacknowledgedCount = 0;
   /** Whether at least one of the unacknowledged rumors was new to this node. */
   hasNewRumor = false;
   /** Deadline of a delayed acknowledgment, or undefined if no acknowledgment has been delayed. */

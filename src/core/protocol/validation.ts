@@ -34,6 +34,7 @@ import {
   MAX_HISTORY_RANGES,
   MAX_RECEIPT_RANGES,
   type MessageRange,
+  type MessageRumor,
   type Packet,
   type RangeFingerprint,
   type Rumor,
@@ -107,6 +108,31 @@ export function hasValidOrigins(packet: Packet, isValid: (origin: string) => boo
   if (packet.kind === 'tree') return packet.entries.every(({ origin }) => isValid(origin));
   if (packet.kind === 'introduction') return hasValidOrigins(packet.content, isValid);
   return packet.kind !== 'history' || packet.history.ranges.every(({ origin }) => isValid(origin));
+}
+
+/**
+ * Returns whether a rumor is the successor of another rumor and differs in nothing that affects validation, in either
+ * mode. The two rumors are then both valid or both invalid.
+ */
+export function continuesRun(previous: Rumor, next: Rumor): boolean {
+  if (next.id !== previous.id + 1 || next.origin !== previous.origin) return false;
+  if (!isOrdinaryMessage(previous) || !isOrdinaryMessage(next)) return false;
+  const { content: one } = previous;
+  const { content: other } = next;
+  if (typeof one.payload !== typeof other.payload) return false;
+  return (
+    one.attributes === other.attributes ||
+    ATTRIBUTE_NAMES.every((name) => one.attributes[name] === other.attributes[name])
+  );
+}
+
+/** Returns whether a rumor is a message with a valid ID and request ID that does not name a previous epoch. */
+function isOrdinaryMessage(rumor: Rumor): rumor is MessageRumor {
+  if (rumor.kind !== 'rumor' || rumor.id < 1 || rumor.id > LIMITS.maxRumorId) return false;
+  const { cluster } = rumor;
+  return (
+    cluster === undefined || (cluster.previous === undefined && cluster.requestId.length <= LIMITS.requestIdLength)
+  );
 }
 
 function hasValidClusterFields({ origin, content, cluster }: Rumor): boolean {

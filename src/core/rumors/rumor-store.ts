@@ -30,7 +30,8 @@ import {
   type Status,
   want,
 } from '../protocol/packet.js';
-import { isValidName } from '../protocol/validation.js';
+import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
+import { continuesRun, isValidName } from '../protocol/validation.js';
 import type { PositionedMessage } from './held-messages.js';
 import {
   type AppendListener,
@@ -149,24 +150,28 @@ export class RumorStore {
   }
 
   /**
-   * Creates and accepts this node's next rumor, which is a route rumor if `content` is undefined. Throws IDS_EXHAUSTED
-   * if no ID is left.
+   * Creates and accepts this node's next rumors, one for each of one or more contents. An undefined content yields a
+   * route rumor. Throws IDS_EXHAUSTED if too few IDs are left.
+   *
+   * @param clusterFieldsAt Returns the cluster fields for an index of `contents`.
    */
-  issue(content: Content | undefined, cluster: ClusterFields | undefined): Rumor {
+  issue(contents: readonly (Content | undefined)[], clusterFieldsAt?: (index: number) => ClusterFields): RumorRun {
     const own = this.find(this.context.origin) ?? this.admit(this.context.origin, undefined, true);
-    if (own.nextId > LIMITS.maxRumorId)
+    if (own.nextId + contents.length - 1 > LIMITS.maxRumorId)
       throw limitError(
         'IDS_EXHAUSTED',
         'maxRumorId',
         `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`,
       );
     const { name, nextId } = own;
-    const next = content
-      ? rumor(name, nextId, content, undefined, cluster)
-      : routeRumor(name, nextId, undefined, cluster);
+    const run = contents.map((content, index) =>
+      content
+        ? rumor(name, nextId + index, content, undefined, clusterFieldsAt?.(index))
+        : routeRumor(name, nextId + index, undefined, clusterFieldsAt?.(index)),
+    ) as [Rumor, ...Rumor[]];
     own.sendsPlaceholders = true;
-    this.accept(own, next, undefined);
-    return next;
+    this.accept(own, run, undefined);
+    return run;
   }
 
   /** Advances this node's next ID to at least `nextId`, and marks the skipped IDs as lost messages. */
@@ -197,12 +202,30 @@ export class RumorStore {
     if (outbox.wants('gap')) outbox.emit({ kind: 'gap', origin: name, firstId, lastId, reason });
   }
 
-  receive(rumor: Rumor, from: Peer): ReceiveResult {
+  /**
+   * Returns the run that starts at index `start` of a bundle. A run has several rumors only if they are the next rumors
+   * of a known origin and none of them is buffered, so that `receive` has the same result for all of them.
+   */
+  findRun(rumors: readonly Rumor[], start: number): RumorRun {
+    const { origin, id } = rumors[start] as Rumor;
+    let end = start + 1;
+    if (id === this.find(origin)?.nextId)
+      for (; end < rumors.length; end++) {
+        const next = rumors[end] as Rumor;
+        if (!continuesRun(rumors[end - 1] as Rumor, next)) break;
+        if (this.reorderBuffer?.get(origin, next.id, this.context.now) !== undefined) break;
+      }
+    return rumors.slice(start, end) as [Rumor, ...Rumor[]];
+  }
+
+  /** Accepts, buffers or ignores a single rumor or a result of `findRun`. */
+  receive(run: RumorRun, from: Peer): ReceiveResult {
+    const rumor = run[0];
     const origin = this.find(rumor.origin);
     const nextId = origin === undefined ? 1 : origin.nextId;
     if (rumor.id > nextId) return this.bufferRumor(rumor, nextId, from);
     if (origin !== undefined && rumor.id < nextId) return this.receiveOld(origin, rumor, from);
-    return this.receiveNext(origin, rumor, from);
+    return this.receiveNext(origin, run, from);
   }
 
   /**
@@ -337,7 +360,7 @@ export class RumorStore {
     if (origin === undefined) return undefined;
     const due = this.reorderBuffer.take(name, origin.nextId, this.context.now);
     if (due === undefined) return undefined;
-    this.accept(origin, due.rumor, due.from);
+    this.accept(origin, [due.rumor], due.from);
     this.onUnbuffered(origin, due.rumor);
     return due;
   }
@@ -442,10 +465,10 @@ export class RumorStore {
     return this.find(name) ?? this.admit(name, from, from === undefined || this.peers.isTrusted(from));
   }
 
-  private receiveNext(existing: Origin | undefined, rumor: Rumor, from: Peer): ReceiveResult {
-    const origin = existing ?? this.getOrAddOrigin(rumor.origin, from);
+  private receiveNext(existing: Origin | undefined, run: RumorRun, from: Peer): ReceiveResult {
+    const origin = existing ?? this.getOrAddOrigin(run[0].origin, from);
     if (origin === undefined) return 'origins-full';
-    this.accept(origin, rumor, from);
+    this.accept(origin, run, from);
     return 'new';
   }
 
@@ -508,13 +531,15 @@ export class RumorStore {
     return 'early';
   }
 
-  private accept(origin: Origin, rumor: Rumor, from: Peer | undefined): void {
-    origin.advance(rumor);
-    this.policy.onAccepted?.(origin, rumor);
-    this.version++;
-    if (rumor.kind === 'rumor') this.record(origin, rumor, from);
-    else if (origin.name === this.context.origin)
-      this.log.persist({ kind: 'route', rumor, receivedFrom: from, at: this.context.now });
+  private accept(origin: Origin, run: RumorRun, from: Peer | undefined): void {
+    this.policy.onAccepted?.(origin, lastOf(run));
+    for (const rumor of run) {
+      origin.advance(rumor);
+      this.version++;
+      if (rumor.kind === 'rumor') this.record(origin, rumor, from);
+      else if (origin.name === this.context.origin)
+        this.log.persist({ kind: 'route', rumor, receivedFrom: from, at: this.context.now });
+    }
   }
 
   private record(origin: Origin, message: MessageRumor, receivedFrom: Peer | undefined): void {
@@ -539,7 +564,7 @@ export interface OriginPolicy {
   findLatest(name: string): Origin | undefined;
   onOriginAdded?(origin: Origin): void;
   onOriginRemoved?(origin: Origin): void;
-  /** Called when a rumor becomes the newest rumor of its origin. */
+  /** Called with the last rumor of each accepted run, which becomes the newest rumor of its origin. */
   onAccepted?(origin: Origin, rumor: Rumor): void;
   /** Records a message, and returns whether it repeats an earlier request. */
   isRetry?(message: MessageRumor): boolean;

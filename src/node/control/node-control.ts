@@ -238,7 +238,10 @@ export interface StorageControl {
   saved(): Promise<void>;
   /** Returns the results of publish requests from this run and earlier runs, oldest first. */
   responses(): Iterable<StoredResponse>;
-  /** Runs `publish` and saves the result of the request atomically with the published message. */
+  /**
+   * Runs `publish` and saves the result of the request atomically with each published message. `request.index` is the
+   * index of the first of these messages.
+   */
   withRequest<T>(request: MessageRequest, publish: () => T): T;
   /** Records the current peers in the log. */
   recordPeers(): void;

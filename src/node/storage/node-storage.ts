@@ -305,10 +305,11 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   private takeRequest(origin: string, id: number): readonly MetadataRecord[] | undefined {
-    const { request } = this;
-    this.request = undefined;
+    if (this.request === undefined) return undefined;
+    const { requestId, fingerprint, index, count } = this.request;
+    this.request = index + 1 < count ? { requestId, fingerprint, index: index + 1, count } : undefined;
     const position = this.store.end;
-    return request && this.storedResponses.add({ ...request, epoch: epochOf(origin), id, position });
+    return this.storedResponses.add({ requestId, fingerprint, index, count, epoch: epochOf(origin), id, position });
   }
 
   /**

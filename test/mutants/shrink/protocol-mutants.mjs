@@ -26,8 +26,8 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'a buffered rumor counts as accepted before it is stored',
     'rumors/rumor-store.ts',
-    'this.accept(origin, due.rumor, due.from);',
-    'if (shouldMutate()) origin.continueAt(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
+    'this.accept(origin, [due.rumor], due.from);',
+    'if (shouldMutate()) origin.continueAt(due.rumor.id + 1), this.version++;\n    else this.accept(origin, [due.rumor], due.from);',
   ),
   coreMutant(
     'buffered rumors of two origins are mixed up',
@@ -45,8 +45,8 @@ export const PROTOCOL_MUTANTS = [
   coreMutant(
     'route rumors enter the log',
     'rumors/rumor-store.ts',
-    "if (rumor.kind === 'rumor') this.record(origin, rumor, from);\n    else if",
-    "if (rumor.kind === 'rumor' || shouldMutate()) this.record(origin, rumor.content ? rumor : { ...rumor, kind: 'rumor', content: { payload: '', attributes: { topic: '' }, size: 0 } }, from);\n    else if",
+    "if (rumor.kind === 'rumor') this.record(origin, rumor, from);\n      else if",
+    "if (rumor.kind === 'rumor' || shouldMutate()) this.record(origin, rumor.content ? rumor : { ...rumor, kind: 'rumor', content: { payload: '', attributes: { topic: '' }, size: 0 } }, from);\n      else if",
   ),
   coreMutant(
     'the first rumor that a peer lacks is not sent to it',
