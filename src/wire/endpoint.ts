@@ -11,7 +11,7 @@ import { clusterHeaderBytes } from '../core/protocol/cluster.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import { invalidSetting } from '../core/protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
-import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
+import { type LimitName, SAFE_PACKET_BYTES, STANDARD_BUNDLE_BYTES } from '../core/protocol/limits.js';
 import {
   Capability,
   type Checkpoint,
@@ -240,24 +240,40 @@ export class BundlingQueue {
       else send(packet, to);
     }
     if (batches === undefined) return;
-    const maxBytes = node.settings.maxBundleBytes - (node.context.outbox.overheadBytes ?? 0);
     for (const [to, list] of batches)
       for (const batch of list) {
-        sendBatch(batch, this.bundleBytesFor(batch, to, maxBytes), (datagram) => send(datagram, to));
+        sendBatch(batch, this.bundleBytesFor(batch, to, node), (datagram) => send(datagram, to));
         if (batch.checkpoint !== undefined) send(batch.checkpoint, to);
       }
   }
 
   /** Returns the maximum size of the contents of a batch's bundles, so that no bundle needs to be fragmented. */
-  private bundleBytesFor({ rumors, trees }: PeerBatch, to: Peer, maxBytes: number): number {
-    if (rumors.length === 0 || rumors.length + trees.length === 1) return maxBytes;
+  private bundleBytesFor({ rumors, trees }: PeerBatch, to: Peer, { context, peers, settings }: Node): number {
+    const overheadBytes = context.outbox.overheadBytes ?? 0;
+    const maxBytes = settings.maxBundleBytes - overheadBytes;
+    const standardBytes = Math.min(maxBytes, STANDARD_BUNDLE_BYTES - overheadBytes);
+    if (rumors.length === 0 || rumors.length + trees.length === 1) return standardBytes;
     let bytes = trees[0] === undefined ? 0 : encodedSize(trees[0]);
-    for (let at = 0; at < rumors.length && bytes < maxBytes; at++) bytes += rumorSizeInBundle(rumors[at] as Rumor);
-    const wanted = Math.min(bytes, maxBytes) + BUNDLE_HEADER_BYTES;
-    if (wanted <= SAFE_PACKET_BYTES) return maxBytes;
-    return Math.min(maxBytes, this.paths().maxPacketBytes(to, wanted) - BUNDLE_HEADER_BYTES);
+    for (const rumor of rumors) bytes += rumorSizeInBundle(rumor);
+    const wanted = Math.min(bytes, standardBytes) + BUNDLE_HEADER_BYTES;
+    // The path to a peer without the fragments capability cannot be probed.
+    if (wanted <= SAFE_PACKET_BYTES || !peers.hasCapability(to, Capability.fragments)) return standardBytes;
+    // Probe the standard size in any case, because the path may not carry a larger size.
+    const allowed = this.paths().maxPacketBytes(to, wanted) - BUNDLE_HEADER_BYTES;
+    const largeBytes = Math.min(maxBytes, Math.floor(bytes / MIN_LARGE_BUNDLES));
+    if (largeBytes <= standardBytes || allowed < standardBytes) return Math.min(standardBytes, allowed);
+    return Math.min(
+      largeBytes,
+      this.paths().maxPacketBytes(to, largeBytes + BUNDLE_HEADER_BYTES) - BUNDLE_HEADER_BYTES,
+    );
   }
 }
+
+/**
+ * Minimum number of bundles into which a batch is split if they exceed the standard size. Congestion control keeps the
+ * batches on a slow or lossy link small, so such a link keeps small datagrams, of which it loses fewer.
+ */
+const MIN_LARGE_BUNDLES = 4;
 
 /** Maximum size of the tag and the length that precede the contents of a bundle, in bytes. */
 const BUNDLE_HEADER_BYTES = 5;

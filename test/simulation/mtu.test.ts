@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import { createContent } from '../../src/core/protocol/content.js';
 import { IP_UDP_HEADER_BYTES } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, rumor, STANDARD_CAPABILITIES, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -65,6 +66,19 @@ describe.each([
     network.run(10_000);
     expect(texts(network, 2)).toEqual(published);
     expect(seen.maxBytes).toBeLessThanOrEqual(1_200);
+  });
+
+  test.each([
+    [9_000, 4_000, 8_900],
+    [1_500, 1_201, 1_400],
+  ])('at an MTU of %i, a large transfer uses bundles of %i to %i bytes', (limit, min, max) => {
+    const { network, seen, sent } = open(mtu(limit), { strategyFactory: BUILT_IN_STRATEGIES.tree });
+    const contents = Array.from({ length: 4_000 }, (_, at) => createContent(`${at}`.padEnd(200, '.')));
+    network.act(0, (node) => node.publishBatch(contents));
+    expect(network.runUntil(() => network.node(2).log.end === contents.length, 1_000)).toBe(true);
+    expect(seen.maxBytes).toBeGreaterThanOrEqual(min);
+    expect(seen.maxBytes).toBeLessThanOrEqual(max);
+    expect(sent.fragment.packetsOut).toBe(0);
   });
 
   test('searches, downloads and private messages work at an MTU of 1280', () => {

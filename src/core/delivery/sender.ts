@@ -18,6 +18,7 @@ import { append } from '../collections.js';
 import { INITIAL_WINDOW_BYTES } from '../peers/congestion.js';
 import { LoadMeter, Pacer } from '../peers/meters.js';
 import { Session, type Transfer } from '../peers/session.js';
+import { STANDARD_BUNDLE_BYTES } from '../protocol/limits.js';
 import { Capability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import { lastOf, type RumorRun } from '../protocol/rumor-run.js';
@@ -392,7 +393,8 @@ export class Sender implements Timer, StreamListener {
    */
   private costOf(rumor: Rumor, session: Session): number {
     if (!this.parts.peers.hasCapability(session.peer, Capability.bundles)) return 1;
-    return Math.min(1, this.parts.context.outbox.sizeOf(rumor) / this.parts.settings.maxBundleBytes);
+    const bundleBytes = Math.min(this.parts.settings.maxBundleBytes, STANDARD_BUNDLE_BYTES);
+    return Math.min(1, this.parts.context.outbox.sizeOf(rumor) / bundleBytes);
   }
 
   // Acknowledgments, timeouts and retransmission.

@@ -312,5 +312,8 @@ export const IP_UDP_HEADER_BYTES = 28;
  */
 export const SAFE_PACKET_BYTES = 1_160;
 
+/** Size of a bundle's datagram that fits in an Ethernet frame, in bytes. Only large transfers use larger bundles. */
+export const STANDARD_BUNDLE_BYTES = 1_400;
+
 /** Size of the pieces into which a larger packet is split, in bytes. A fragment fits in `SAFE_PACKET_BYTES`. */
 export const FRAGMENT_DATA_BYTES = 1_140;

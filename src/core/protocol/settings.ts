@@ -119,8 +119,8 @@ export const SETTING_DEFINITIONS = {
     description:
       'Maximum size of a bundle (several rumors in one datagram). ' +
       'Larger bundles reduce the overhead per rumor. ' +
-      'A node sends smaller bundles until it has confirmed that the path to the peer carries this size.',
-    default: 1_400,
+      'A node exceeds 1,400 bytes only in a large transfer, after it has confirmed that the path carries the size.',
+    default: 8_900,
     min: 64,
     max: 65_000,
   },

@@ -2,7 +2,7 @@
 
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import { epochOf, joinOrigin } from '../../../src/core/protocol/epoch.js';
-import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES, STANDARD_BUNDLE_BYTES } from '../../../src/core/protocol/limits.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
@@ -86,7 +86,7 @@ export async function measureTransfer(transfer: Transfer, idealMs = 2_000): Prom
   const text = 'x'.repeat(messageBytes);
   const overheadBytes = context.outbox.overheadBytes ?? 0;
   const rumorBytes = context.outbox.sizeOf(rumor(origin, 1_000, text)) - overheadBytes;
-  const datagramBytes = DEFAULT_SETTINGS.maxBundleBytes;
+  const datagramBytes = STANDARD_BUNDLE_BYTES;
   const bytesPerMessage = (rumorBytes * (datagramBytes + IP_UDP_HEADER_BYTES)) / (datagramBytes - overheadBytes);
   const countPerOrigin = Math.ceil((idealMs * bytesPerMs) / bytesPerMessage / origins);
   const count = countPerOrigin * origins;
