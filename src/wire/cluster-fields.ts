@@ -40,7 +40,10 @@ function tagOf(name: AttributeName): number {
   return (CONTENT_ATTRIBUTES[name].field << 3) | WireType.bytes;
 }
 
-/** Reads the value of the field whose tag has just been read. */
+/**
+ * Reads the value of the field whose tag has just been read. Clears `reader.exact` unless `writeClusterFields` is
+ * certain to reproduce the input.
+ */
 export function readClusterFields(reader: ProtobufReader): readonly [ClusterFields, ContentAttributes] {
   const outer = reader.enter();
   let publishedAt = 0;
@@ -48,10 +51,15 @@ export function readClusterFields(reader: ProtobufReader): readonly [ClusterFiel
   let requestIndex = 0;
   let previous: PreviousEpoch | undefined;
   let attributes = NO_ATTRIBUTES;
+  let lastTag = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
+    // The writer starts with the time, continues in ascending order, and omits values that are zero or empty.
+    if (lastTag === 0 ? tag !== PUBLISHED_AT : tag <= lastTag || reader.bytes[reader.offset] === 0)
+      reader.exact = false;
+    lastTag = tag;
     if (tag === PUBLISHED_AT) publishedAt = reader.uint53();
-    else if (tag === REQUEST_ID) requestId = reader.text();
+    else if (tag === REQUEST_ID) requestId = reader.name();
     else if (tag === REQUEST_INDEX) requestIndex = reader.uint32();
     else if (tag === PREVIOUS) previous = readPreviousEpoch(reader);
     else {
@@ -60,12 +68,21 @@ export function readClusterFields(reader: ProtobufReader): readonly [ClusterFiel
       else attributes = withAttribute(attributes, name, reader.name());
     }
   }
+  if (lastTag === 0 || previous !== undefined) reader.exact = false;
   reader.leave(outer);
   return [{ publishedAt, requestId, requestIndex, previous }, attributes];
 }
 
+/** The latest result of `withAttribute` for a first attribute. Consecutive messages usually share it. */
+let lastSingle = { name: '', value: '', attributes: NO_ATTRIBUTES };
+
 function withAttribute(attributes: ContentAttributes, name: AttributeName, value: string): ContentAttributes {
-  return attributes[name] === value ? attributes : Object.assign({}, attributes, { [name]: value });
+  if (attributes[name] === value) return attributes;
+  const isFirst = attributes === NO_ATTRIBUTES;
+  if (isFirst && lastSingle.name === name && lastSingle.value === value) return lastSingle.attributes;
+  const changed = Object.assign({}, attributes, { [name]: value });
+  if (isFirst) lastSingle = { name, value, attributes: changed };
+  return changed;
 }
 
 function readPreviousEpoch(reader: ProtobufReader): PreviousEpoch {

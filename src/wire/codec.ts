@@ -13,7 +13,14 @@
 // one scratch buffer, which is safe because the codec is synchronous.
 
 import { bytesEqual } from '../core/hashing/hash.js';
-import { contentSize, createContent, NO_ATTRIBUTES, payloadSize } from '../core/protocol/content.js';
+import {
+  type Content,
+  contentSize,
+  createContent,
+  NO_ATTRIBUTES,
+  payloadSize,
+  wrapContent,
+} from '../core/protocol/content.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import {
@@ -21,6 +28,7 @@ import {
   type Dialect,
   isRumor,
   isStatusPacket,
+  type MessageRumor,
   type Packet,
   type RouteRumor,
   type Rumor,
@@ -66,6 +74,7 @@ import {
   writeBytesField,
   writeTextField,
   writeUintField,
+  writeVarint,
 } from './protobuf.js';
 import { allocateDatagram } from './slab.js';
 import { plainStatusSize, readStatus, writeStatus } from './status-message.js';
@@ -130,13 +139,14 @@ const MAX_LOOP_COPY_BYTES = 256;
  * Decodes a datagram. This function never throws. It skips the header of any cluster, so a node must call
  * `checkClusterHeader` first.
  *
- * Only the block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
+ * The block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
  *
  * @param dialect The sender's dialect, which determines the field order of a PrivateMessage.
+ * @param isShared Whether rumors keep views of `bytes` as their `encoding` and their binary payload.
  * @returns The packet, or one of the drop reasons `oversize`, `malformed`, `bad-message-count`, `unknown-kind`,
  *   `bad-status`, `bad-fragment` and `no-key`.
  */
-export function decode(bytes: Uint8Array, dialect: Dialect): WirePacket | DropReason {
+export function decode(bytes: Uint8Array, dialect: Dialect, isShared = false): WirePacket | DropReason {
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
   if (bytes[0] === CLUSTER_MARKER) {
     if (encryptedKindOf(bytes) !== undefined) return 'no-key';
@@ -165,7 +175,7 @@ export function decode(bytes: Uint8Array, dialect: Dialect): WirePacket | DropRe
   if (messages !== 1)
     return messages === 0 && bytes.length > packetOffset(bytes) ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, offset, end);
-  const packet = readMessage(field, dialect);
+  const packet = readMessage(field, dialect, isShared);
   if (reader.malformed || greeted === undefined || typeof packet === 'string' || !isStatusPacket(packet))
     return reader.malformed ? 'malformed' : packet;
   reader.open(greeted, 0, greeted.length);
@@ -187,14 +197,14 @@ function isMessageField(field: number): boolean {
   return field < 32 && ((FIELDS >>> field) & 1) === 1;
 }
 
-function readMessage(field: number, dialect: Dialect): WirePacket | DropReason {
+function readMessage(field: number, dialect: Dialect, isShared: boolean): WirePacket | DropReason {
   switch (field) {
     case PACKET_FIELD_NUMBERS.rumor:
-      return readRumor(reader);
+      return readRumor(reader, isShared);
     case PACKET_FIELD_NUMBERS.status:
       return readStatus(reader);
     case PACKET_FIELD_NUMBERS.bundle:
-      return readBundle(reader);
+      return readBundle(reader, isShared);
     case PACKET_FIELD_NUMBERS.members:
       return readMemberUpdate(reader);
     case PACKET_FIELD_NUMBERS.tree:
@@ -310,6 +320,7 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
 
 /** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
 export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
+  if (isRumor(packet) || (packet.kind === 'bundle' && packet.tree === undefined)) return encodeRumors(packet);
   const size = writePacket(packet, dialect, 0);
   const bytes = allocateDatagram(size);
   if (size > MAX_LOOP_COPY_BYTES) bytes.set(scratch.subarray(0, size));
@@ -317,20 +328,45 @@ export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
   return bytes;
 }
 
+/** Encodes rumors directly into their datagram. Their size is known in advance, so each payload is copied only once. */
+function encodeRumors(packet: Rumor | Bundle): Uint8Array {
+  const isBundle = packet.kind === 'bundle';
+  const size = isBundle ? packet.rumors.reduce((sum, each) => sum + rumorSizeInBundle(each), 0) : rumorSize(packet);
+  // The tag of a bundle takes two bytes.
+  const bytes = allocateDatagram(bytesFieldSize(size) + (isBundle ? 1 : 0));
+  const tag = (PACKET_FIELD_NUMBERS[isBundle ? 'bundle' : 'rumor'] << 3) | WireType.bytes;
+  writeBody(packet, 'course', bytes, writeUintField(bytes, 0, tag, size));
+  return bytes;
+}
+
+/** Encodes a rumor unless it already has its `encoding`, so that all later writes copy the same bytes. */
+export function cacheEncoding(message: MessageRumor): void {
+  if (message.encoding !== undefined) return;
+  const bytes = allocateDatagram(rumorSize(message));
+  writeRumor(message, bytes, 0);
+  message.encoding = bytes;
+}
+
+/** Decodes a rumor that `writeRumor` has written. The result shares memory with `bytes`. */
+export function decodeRumor(bytes: Uint8Array, offset: number, end: number): Rumor {
+  reader.open(bytes, offset, end);
+  return readRumor(reader, true);
+}
+
 const RUMOR_ORIGIN = 0x0a;
 const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
 /** The two-byte tag of field 23. Without cluster fields, the field is unknown, as it is to course nodes. */
-const RUMOR_DATA = 0xba;
+export const RUMOR_DATA = 0xba;
 const RUMOR_KNOWN = 0b1110 | (0b11 << 22);
-/** The three tags of a canonically encoded rumor, in order, packed into one number. */
-const CANONICAL_TAG_ORDER = 0x0a101a;
+/** The tags of a canonically encoded rumor in order, packed into one number: plain, in a cluster, and binary. */
+const CANONICAL_TAG_ORDERS = [0x0a101a, 0x0a101ab2, 0x0a101ab2ba];
 
 /**
  * Reads a RumorMessage. The original bytes are kept if re-encoding would change them, so that the rumor can be
  * forwarded unchanged.
  */
-function readRumor(reader: ProtobufReader): Rumor {
+function readRumor(reader: ProtobufReader, isShared: boolean): Rumor {
   const start = reader.offset;
   reader.exact = true;
   let origin = '';
@@ -342,7 +378,7 @@ function readRumor(reader: ProtobufReader): Rumor {
   let order = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
-    order = (order << 8) | tag;
+    order = order * 256 + tag;
     if (tag === RUMOR_ORIGIN) origin = reader.name();
     else if (tag === RUMOR_ID) id = reader.uint32();
     else if (tag === RUMOR_TEXT) text = reader.text();
@@ -357,11 +393,26 @@ function readRumor(reader: ProtobufReader): Rumor {
   // A binary payload excludes text and must not be empty. A route rumor cannot have attributes.
   if (payload === data ? text !== '' || data.length === 0 : text === '' && contentSize('', attributes) > 0)
     reader.fail();
-  const content = payload === '' ? undefined : createContent(payload, attributes);
-  const read = content ? rumor(origin, id, content, undefined, cluster) : routeRumor(origin, id, undefined, cluster);
-  if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return read;
-  const received = reader.bytes.subarray(start, reader.end);
-  return isWrittenAs(read, received) ? read : { ...read, raw: new Uint8Array(received) };
+  const content =
+    payload === '' ? undefined : isShared ? wrapContent(payload, attributes) : createContent(payload, attributes);
+  let read = createRumor(origin, id, content, undefined, cluster);
+  const isCanonical = reader.exact && CANONICAL_TAG_ORDERS.includes(order);
+  if (reader.malformed || (isCanonical && !isShared)) return read;
+  const received = new Uint8Array(reader.bytes.buffer, reader.bytes.byteOffset + start, reader.end - start);
+  if (!isCanonical && !isWrittenAs(read, received))
+    read = createRumor(origin, id, content, new Uint8Array(received), cluster);
+  if (isShared && read.kind === 'rumor') read.encoding = received;
+  return read;
+}
+
+function createRumor(
+  origin: string,
+  id: number,
+  content: Content | undefined,
+  raw: Uint8Array | undefined,
+  cluster: ClusterFields | undefined,
+): Rumor {
+  return content ? rumor(origin, id, content, raw, cluster) : routeRumor(origin, id, raw, cluster);
 }
 
 function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
@@ -372,19 +423,28 @@ function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
   return bytesEqual(written, received);
 }
 
-export function rumorSize({ origin, id, content, raw, cluster }: Rumor): number {
-  if (raw !== undefined) return raw.length;
+/** Returns the bytes of a RumorMessage if they are available without encoding it. */
+function knownBytesOf(known: Rumor): Uint8Array | undefined {
+  return known.raw ?? (known.kind === 'rumor' ? known.encoding : undefined);
+}
+
+export function rumorSize(measured: Rumor): number {
+  const bytes = knownBytesOf(measured);
+  if (bytes !== undefined) return bytes.length;
+  const { origin, id, content, cluster } = measured;
   let size = textFieldSize(origin) + uintFieldSize(id) + bytesFieldSize(content ? payloadSize(content) : 0);
   // A binary payload has a two-byte tag, and the empty text is written too.
   if (typeof content?.payload === 'object') size += 1 + bytesFieldSize(0);
   return cluster === undefined ? size : size + clusterFieldsSize(cluster, content?.attributes);
 }
 
-export function writeRumor({ origin, id, content, raw, cluster }: Rumor, target: Uint8Array, offset: number): number {
-  if (raw !== undefined) {
-    target.set(raw, offset);
-    return offset + raw.length;
+export function writeRumor(written: Rumor, target: Uint8Array, offset: number): number {
+  const bytes = knownBytesOf(written);
+  if (bytes !== undefined) {
+    target.set(bytes, offset);
+    return offset + bytes.length;
   }
+  const { origin, id, content, cluster } = written;
   const payload = content?.payload ?? '';
   let end = writeTextField(target, offset, RUMOR_ORIGIN, origin);
   end = writeUintField(target, end, RUMOR_ID, id);
@@ -415,14 +475,14 @@ const BUNDLE_RUMORS = 0x0a;
 const BUNDLE_TREE = 0x12;
 const BUNDLE_KNOWN = 0b110;
 
-function readBundle(reader: ProtobufReader): Bundle {
+function readBundle(reader: ProtobufReader, isShared: boolean): Bundle {
   const rumors: Rumor[] = [];
   let tree: TreeStatus | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === BUNDLE_RUMORS) {
       const outer = reader.enter();
-      rumors.push(readRumor(reader));
+      rumors.push(readRumor(reader, isShared));
       reader.leave(outer);
     } else if (tag === BUNDLE_TREE) {
       const outer = reader.enter();
@@ -438,12 +498,14 @@ export function rumorSizeInBundle(rumor: Rumor): number {
   return bytesFieldSize(rumorSize(rumor));
 }
 
+/** Writes a rumor as an embedded message and returns the end offset. */
+export function writeRumorField(target: Uint8Array, offset: number, tag: number, written: Rumor): number {
+  return writeRumor(written, target, writeVarint(target, writeVarint(target, offset, tag), rumorSize(written)));
+}
+
 function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, offset: number): number {
   let end = offset;
-  for (let i = 0; i < rumors.length; i++) {
-    const body = beginLengthDelimitedField(target, end, BUNDLE_RUMORS);
-    end = endLengthDelimitedField(target, body, writeRumor(rumors[i] as Rumor, target, body));
-  }
+  for (const each of rumors) end = writeRumorField(target, end, BUNDLE_RUMORS, each);
   if (tree === undefined) return end;
   const body = beginLengthDelimitedField(target, end, BUNDLE_TREE);
   return endLengthDelimitedField(target, body, writeTreeStatus(tree, target, body));

@@ -24,6 +24,7 @@ import { checkClusterHeader, withClusterHeader, withoutClusterHeader } from './c
 import {
   type Bundle,
   bundle,
+  cacheEncoding,
   decode,
   encode,
   encodedSize,
@@ -39,6 +40,12 @@ import { EncryptionLayer } from './encryption/encryption-layer.js';
 import { ENCRYPTION_OVERHEAD_BYTES } from './encryption/format.js';
 import { counterLabelOf, type PacketCounters } from './packet-counters.js';
 import { PathLayer } from './path-layer.js';
+
+/**
+ * Maximum size of a buffer of which received rumors keep views, in bytes. The limit bounds the memory that a small
+ * rumor in a padded datagram keeps alive until the log packs it.
+ */
+const MAX_SHARED_BUFFER_BYTES = 16_384;
 
 /** Wraps a `Node` with the codec, a send queue and packet counters, so that the host deals only with datagrams. */
 export class Endpoint implements Outbox {
@@ -80,7 +87,7 @@ export class Endpoint implements Outbox {
 
   /** Decodes the contents of a datagram of `size` bytes and passes the packet to the node. */
   private onPlaintext(bytes: Uint8Array, from: Peer, size: number, now: number): void {
-    const packet = decode(bytes, this.node.peers.dialect(from));
+    const packet = decode(bytes, this.node.peers.dialect(from), bytes.buffer.byteLength <= MAX_SHARED_BUFFER_BYTES);
     if (typeof packet === 'string') return this.drop(packet, from, size);
     this.options.counters.countIn(counterLabelOf(packet), size);
     if (isRumor(packet)) this.sendQueue.cacheReceived(packet, withoutClusterHeader(bytes));
@@ -135,6 +142,7 @@ export class Endpoint implements Outbox {
 
   /** Queues a packet from the node until the next `flush`. Data requests and replies are sent immediately. */
   send(packet: Packet, to: Peer): void {
+    if (packet.kind === 'rumor') cacheEncoding(packet);
     this.sendQueue.add(packet, to);
   }
 

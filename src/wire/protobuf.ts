@@ -233,12 +233,12 @@ const encoder = new TextEncoder();
 const MAX_LOOP_READ_BYTES = 12;
 const MAX_LOOP_WRITE_CHARS = 24;
 
-/** Maximum length of an interned name, in bytes. */
-const MAX_CACHED_NAME_BYTES = 32;
+/** Maximum length of an interned name, in bytes. A request ID in the form of a UUID fits. */
+const MAX_CACHED_NAME_BYTES = 40;
 const NAME_SLOTS = 2_048;
 
 /**
- * Direct-mapped cache of recently decoded names, indexed by a hash of their bytes. It stores at most 64 KiB of text.
+ * Direct-mapped cache of recently decoded names, indexed by a hash of their bytes. It stores at most 80 KiB of text.
  */
 const nameCache: string[] = Array.from({ length: NAME_SLOTS }, () => '');
 

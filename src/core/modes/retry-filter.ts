@@ -3,8 +3,8 @@
 //
 // Both copies are ordinary rumors, which nodes store and forward. Each node hides the copy that it accepts second.
 
-import { fingerprint } from '../hashing/fingerprint.js';
-import { contentKey } from '../protocol/content.js';
+import { fingerprint, fingerprintBytes } from '../hashing/fingerprint.js';
+import { ATTRIBUTE_NAMES, type Content, NO_ATTRIBUTES } from '../protocol/content.js';
 import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MessageRumor } from '../protocol/packet.js';
@@ -31,14 +31,22 @@ export class RetryFilter {
   add({ origin, content, cluster }: MessageRumor): boolean {
     if (cluster === undefined || cluster.requestId === '') return false;
     const { requestId, requestIndex } = cluster;
-    // The separator is an unpaired surrogate, which a decoded string cannot contain.
-    const key = fingerprint(
-      [nodeNameOf(origin), requestId, requestIndex, contentKey(content)].join('\uD800'),
-      this.seed,
-    );
+    const request = fingerprint(requestId, this.seed, requestIndex);
+    const key = fingerprintContent(content, fingerprint(nodeNameOf(origin), request / 2 ** 32, request));
     const isRetry = this.recent.has(key) || this.older.has(key);
     if (this.recent.size >= LIMITS.retryWindow) [this.older, this.recent] = [this.recent, new Set()];
     this.recent.add(key);
     return isRetry;
   }
+}
+
+/** Returns a 53-bit hash of a content, seeded with an earlier hash. The payload is not copied. */
+export function fingerprintContent({ payload, attributes }: Content, seed: number): number {
+  let hash = seed;
+  if (attributes !== NO_ATTRIBUTES)
+    for (const name of ATTRIBUTE_NAMES)
+      if (attributes[name] !== '') hash = fingerprint(`${name}=${attributes[name]}`, hash / 2 ** 32, hash);
+  return typeof payload === 'string'
+    ? fingerprint(payload, hash / 2 ** 32, hash)
+    : fingerprintBytes(payload, hash / 2 ** 32, hash);
 }

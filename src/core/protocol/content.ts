@@ -64,14 +64,22 @@ export interface Content {
 
 /** Creates the content of a message. A binary payload is copied, so the caller may reuse its buffer. */
 export function createContent(payload: string | Uint8Array, attributes = NO_ATTRIBUTES): Content {
-  const size = contentSize(payload, attributes);
-  return { payload: typeof payload === 'string' ? payload : new Uint8Array(payload), attributes, size };
+  return wrapContent(typeof payload === 'string' ? payload : new Uint8Array(payload), attributes);
+}
+
+/** Like `createContent`, but does not copy the payload. Pass `payloadBytes` if the encoded size is already known. */
+export function wrapContent(
+  payload: string | Uint8Array,
+  attributes: ContentAttributes,
+  payloadBytes = contentSize(payload, NO_ATTRIBUTES),
+): Content {
+  return { payload, attributes, size: payloadBytes + contentSize('', attributes) };
 }
 
 /** Returns the size of a payload and its attributes, in bytes. Text counts as UTF-8. */
 export function contentSize(payload: string | Uint8Array, attributes: ContentAttributes): number {
   let size = typeof payload === 'string' ? utf8Length(payload) : payload.length;
-  for (const name of ATTRIBUTE_NAMES) size += attributes[name].length;
+  if (attributes !== NO_ATTRIBUTES) for (const name of ATTRIBUTE_NAMES) size += attributes[name].length;
   return size;
 }
 

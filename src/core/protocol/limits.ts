@@ -289,7 +289,7 @@ export const LIMITS = {
    */
   pendingBlockReads: 1_024,
   /**
-   * Maximum number of log entries that a node keeps in memory. Reading an older entry fails with OUT_OF_RANGE, and
+   * Maximum number of entries that a node's log retains. Reading an older entry fails with OUT_OF_RANGE, and
    * peers can fetch that entry only if it is still on disk. The limit is lower if the process has less than 2 GiB of
    * memory.
    */

@@ -41,6 +41,11 @@ export type Rumor = MessageRumor | RouteRumor;
 export interface MessageRumor extends RumorFields {
   readonly kind: 'rumor';
   readonly content: Content;
+  /**
+   * The encoded RumorMessage, which a real host caches here and copies to peers, the log and the disk. This field and a
+   * binary payload may be views of a larger buffer (see `detachRumor`).
+   */
+  encoding?: Uint8Array | undefined;
 }
 
 /** A rumor that only advertises a route to its origin. On the wire, it is a RumorMessage with empty text. */
@@ -450,14 +455,48 @@ export function rumor(
   raw?: Uint8Array,
   cluster?: ClusterFields,
 ): MessageRumor {
-  return {
-    kind: 'rumor',
-    origin,
-    id,
-    content: typeof content === 'string' ? createContent(content) : content,
-    raw,
-    cluster,
-  };
+  return new CachingRumor(origin, id, typeof content === 'string' ? createContent(content) : content, raw, cluster);
+}
+
+/** Keeps `encoding` in a private field, so that comparisons ignore it and a modified copy does not inherit it. */
+class CachingRumor implements MessageRumor {
+  // Run digests serialize rumors as JSON, so they depend on the order of these fields.
+  readonly kind = 'rumor';
+  readonly origin: string;
+  readonly id: number;
+  readonly content: Content;
+  readonly raw: Uint8Array | undefined;
+  readonly cluster: ClusterFields | undefined;
+  #encoding: Uint8Array | undefined;
+
+  constructor(
+    origin: string,
+    id: number,
+    content: Content,
+    raw: Uint8Array | undefined,
+    cluster: ClusterFields | undefined,
+  ) {
+    this.origin = origin;
+    this.id = id;
+    this.content = content;
+    this.raw = raw;
+    this.cluster = cluster;
+  }
+
+  get encoding(): Uint8Array | undefined {
+    return this.#encoding;
+  }
+
+  set encoding(bytes: Uint8Array | undefined) {
+    this.#encoding = bytes;
+  }
+}
+
+/** Returns an equal rumor that keeps no larger buffer alive. Use it to retain many rumors outside the log. */
+export function detachRumor<Kind extends Rumor>(shared: Kind): Kind {
+  if (shared.kind !== 'rumor' || shared.encoding === undefined) return shared;
+  const { origin, id, content, raw, cluster } = shared;
+  return rumor(origin, id, createContent(content.payload, content.attributes), raw, cluster) as Kind;
 }
 
 export function routeRumor(origin: string, id: number, raw?: Uint8Array, cluster?: ClusterFields): RouteRumor {

@@ -297,7 +297,7 @@ export const SETTING_DEFINITIONS = {
     type: 'integer',
     unit: 'messages',
     description:
-      'Maximum number of log entries that a node keeps in memory. ' +
+      'Maximum number of log entries that a node retains for its clients. ' +
       'The oldest entry is evicted first. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',
     default: LIMITS.logEntries,
@@ -307,7 +307,7 @@ export const SETTING_DEFINITIONS = {
   maxLogBytes: {
     type: 'size',
     description:
-      'Maximum total size of the messages that a node keeps in memory. ' +
+      'Maximum total size of the messages that a node retains for its clients. ' +
       'The size of a message is the number of bytes in its payload (as UTF-8 for text), attributes and request ID. ' +
       'The oldest entry is evicted first. ' +
       'Lower values save memory, but watchers and peers that fall behind lose messages sooner.',

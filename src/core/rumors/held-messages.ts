@@ -2,7 +2,7 @@
 // not keep all later entries in memory too (see delivery/backlog.ts).
 
 import { lowerBound } from '../collections.js';
-import type { MessageRumor } from '../protocol/packet.js';
+import { detachRumor, type MessageRumor } from '../protocol/packet.js';
 
 /** A message together with the position that it has, or had, in the log. */
 export interface PositionedMessage {
@@ -17,8 +17,8 @@ export class HeldMessages {
   /** @param firstId The lowest held ID. IDs from there on that have no message belong to route rumors. */
   constructor(public firstId: number) {}
 
-  add(entry: PositionedMessage): void {
-    this.entries.push(entry);
+  add({ message, position }: PositionedMessage): void {
+    this.entries.push({ message: detachRumor(message), position });
   }
 
   /** Returns the first message whose ID is at least `id`. */

@@ -5,8 +5,11 @@
 // position plus 1.
 //
 // With a `DurableLog`, readers see an entry only after the entry has been persisted, and the log never evicts an entry
-// before that. The node accepts no messages while too many are unsaved. Entries from before a restart stay on disk and
-// are read on demand through `RestoredEntries`.
+// before that. The node accepts no messages while too many are unsaved.
+//
+// The newest entries are objects. Older entries are in an `EntryStore` and are decoded on demand. The store has the
+// entries from before a restart, and those that the log hands over after `offloadTo`. The emulator does not offload,
+// because its nodes share their rumor objects.
 
 import { append } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
@@ -33,8 +36,12 @@ export class MessageLog {
   private entries: (LogEntry | undefined)[] = [];
   /** Position of `entries[0]`. The slots of evicted entries stay in the array until they make up half of it. */
   private firstPosition = 0;
-  /** The entries from before the restart, which precede `entries`. Undefined once all of them have been evicted. */
-  private restored: RestoredEntries | undefined;
+  /** The entries that precede `entries`. This field and the next two are only declared, so that they take no space. */
+  declare private store?: EntryStore;
+  /** The position after the entries from before the restart. */
+  declare private restoredEnd?: number;
+  /** Set by `offloadTo`. A direct-mapped cache of entries from `store`, which lets readers share the decoding. */
+  declare private decoded?: ({ readonly position: number; readonly entry: LogEntry } | undefined)[];
   /** Undefined until the log has a private message, a gap or a message with a topic. */
   private index: LogIndex | undefined;
   /** The sum of `EntrySummary.size` over the retained entries, in bytes. */
@@ -51,9 +58,9 @@ export class MessageLog {
     return this.durable === undefined ? this.next : Math.max(this.oldest, this.durable.persistedEnd);
   }
 
-  /** Position of the oldest retained entry that this run has appended. Reading an earlier entry decodes it. */
+  /** Position of the oldest retained entry that this run has appended. */
   get oldestOfRun(): number {
-    return Math.max(this.oldest, this.firstPosition);
+    return Math.max(this.oldest, this.restoredEnd ?? 0);
   }
 
   /** The position at which the next entry will be appended. */
@@ -84,9 +91,9 @@ export class MessageLog {
 
   /** Initializes the log with the entries from before a restart. Call this method first, and `attach` next. */
   restore(restored: RestoredEntries): void {
-    if (restored.start < restored.end) this.restored = restored;
+    this.store = restored.source;
     this.oldest = restored.start;
-    this.firstPosition = restored.end;
+    this.firstPosition = this.restoredEnd = restored.end;
     this.bytes = restored.bytes;
     this.index = restored.index;
   }
@@ -96,6 +103,12 @@ export class MessageLog {
     this.durable = durable;
     if (gate !== undefined) this.gate = gate;
     this.evictExcess();
+  }
+
+  /** Keeps only the newest entries as objects from now on. If the log was restored, `store` must be its source. */
+  offloadTo(store: EntryStore): void {
+    this.store = store;
+    this.decoded = new Array<undefined>(DECODED_ENTRIES).fill(undefined);
   }
 
   /** Writes an entry to the disk, if there is one. Use `append` for any entry but a route rumor. */
@@ -114,6 +127,7 @@ export class MessageLog {
     const key = indexKey(summary);
     if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
     this.evictExcess();
+    if (this.decoded !== undefined) this.offloadExcess();
     return position;
   }
 
@@ -150,7 +164,7 @@ export class MessageLog {
       );
     }
     const entry =
-      position < this.firstPosition ? this.restored?.at(position) : this.entries[position - this.firstPosition];
+      position < this.firstPosition ? this.readStored(position) : this.entries[position - this.firstPosition];
     if (entry === undefined)
       throw new PeersterError(
         'OFFSET_OUT_OF_RANGE',
@@ -160,6 +174,28 @@ export class MessageLog {
         },
       );
     return entry;
+  }
+
+  private readStored(position: number): LogEntry | undefined {
+    const { store, decoded } = this;
+    if (store === undefined || decoded === undefined) return store?.read(position);
+    const cached = decoded[position % DECODED_ENTRIES];
+    if (cached?.position === position) return cached.entry;
+    const entry = store.read(position);
+    decoded[position % DECODED_ENTRIES] = { position, entry };
+    return entry;
+  }
+
+  /** Hands blocks of old entries to the store. Unsaved entries stay, because the store may read from the disk. */
+  private offloadExcess(): void {
+    for (;;) {
+      const first = Math.max(this.oldest, this.firstPosition);
+      const end = first + BLOCK_ENTRIES;
+      if (end + TAIL_ENTRIES > this.next || end > this.end) return;
+      const block = this.entries.splice(0, end - this.firstPosition).slice(-BLOCK_ENTRIES);
+      this.store?.add?.(first, block as LogEntry[]);
+      this.firstPosition = end;
+    }
   }
 
   /** Evicts the oldest entries until the log is within its limits. The newest and all unsaved entries are kept. */
@@ -180,8 +216,7 @@ export class MessageLog {
 
   private releaseOldest(): void {
     const evictedCount = ++this.oldest - this.firstPosition;
-    this.restored?.release(this.oldest);
-    if (evictedCount === 0) this.restored = undefined;
+    this.store?.release(this.oldest);
     if (evictedCount <= 0) return;
     this.entries[evictedCount - 1] = undefined;
     if (evictedCount * 2 < this.entries.length) return;
@@ -189,6 +224,13 @@ export class MessageLog {
     this.firstPosition = this.oldest;
   }
 }
+
+/** Number of the newest entries that stay objects, because peers and watchers are likely to read them soon. */
+const TAIL_ENTRIES = 1_024;
+/** Number of entries that the log hands to its store at a time. */
+const BLOCK_ENTRIES = 256;
+/** Number of slots in the cache of decoded entries. */
+const DECODED_ENTRIES = 512;
 
 /** Fraction of the log's capacity, in entries or in bytes, that may be waiting for the disk. */
 const UNSAVED_FRACTION = 1 / 4;
@@ -317,8 +359,11 @@ export interface RestoredOrigin {
   readonly isRemoved?: boolean | undefined;
 }
 
-/** Reads restored entries from storage. */
-interface EntrySource {
+/** Stores the older entries of a log in encoded form, in memory or on disk. */
+export interface EntryStore {
+  /** Takes over the consecutive entries that start at `position`. A store that reads the disk has them already. */
+  add?(position: number, entries: readonly LogEntry[]): void;
+  /** Decodes an entry. Throws DISK_FAILED if the disk cannot be read. */
   read(position: number): LogEntry;
   /** Signals that entries below `position` will not be read again. */
   release(position: number): void;
@@ -342,7 +387,7 @@ export class RestoredEntries {
 
   constructor(
     readonly start: number,
-    private readonly source: EntrySource,
+    readonly source: EntryStore,
   ) {
     this.end = start;
   }
@@ -362,13 +407,5 @@ export class RestoredEntries {
     let messages = this.messagesByOrigin.get(origin);
     if (messages === undefined) this.messagesByOrigin.set(origin, (messages = new MessageIndex()));
     messages.add(id, position);
-  }
-
-  at(position: number): LogEntry {
-    return this.source.read(position);
-  }
-
-  release(position: number): void {
-    this.source.release(position);
   }
 }

@@ -2,7 +2,7 @@
 
 import { hasEpoch } from '../protocol/epoch.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
-import { isSameRumor, messageSize, type Rumor } from '../protocol/packet.js';
+import { detachRumor, isSameRumor, messageSize, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 
 /**
@@ -67,7 +67,7 @@ export class ReorderBuffer {
     const known = this.byOrigin.get(origin)?.get(id);
     if (known !== undefined && isSameRumor(known.rumor, rumor)) return void (known.at = now);
     this.remove(known); // The origin has reused the ID.
-    const buffered = { rumor, from, at: now };
+    const buffered = { rumor: detachRumor(rumor), from, at: now };
     this.byOrigin.set(origin, (this.byOrigin.get(origin) ?? new Map<number, BufferedRumor>()).set(id, buffered));
     this.byAge.add(buffered);
     this.bytes += bufferedSize(rumor);

@@ -263,7 +263,7 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_log_memory_bytes',
-      help: 'Approximate size of the message payloads that the log keeps in memory, in bytes.',
+      help: 'Approximate size of the message payloads that the log retains for clients, in bytes. With a data directory, most are on disk.',
     },
     () => log.bytes,
   );

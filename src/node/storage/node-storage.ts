@@ -11,14 +11,15 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { epochOf, nodeNameOf } from '../../core/protocol/epoch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { DurableLog, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
+import type { DurableLog, EntryStore, OpenedLog, RestoredOrigin, RestoredState } from '../../core/rumors/log.js';
 import { type DurableEntry, type EntrySummary, summarize } from '../../core/rumors/log-entry.js';
 import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
 import type { SyncMode } from '../sync-mode.js';
 import { LogArchive } from './log/archive.js';
 import type { LogDisk, LogProgress } from './log/log-disk.js';
 import type { LogStore } from './log/log-store.js';
-import type { MetadataRecord } from './log/records.js';
+import { type MetadataRecord, withAcceptance } from './log/records.js';
+import type { StoredEntries } from './log/stored-entries.js';
 import type { PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-host.js';
 
@@ -87,6 +88,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     private readonly disk: LogDisk,
     private readonly store: LogStore,
     private readonly peerStore: PeerStore,
+    private readonly entries: StoredEntries,
     private readonly options: NodeStorageOptions,
     private restored: RestoredState | undefined,
   ) {
@@ -155,6 +157,15 @@ export class NodeStorage implements DurableLog, StorageControl {
     return { log: this, restored };
   }
 
+  /**
+   * Frees the restored segments and returns the store for `MessageLog.offloadTo`, which reads entries from the disk.
+   * Call this method before `openLog`.
+   */
+  openEntryStore(): EntryStore {
+    this.entries.readFrom({ disk: this.disk, store: this.store, onFailure: (error) => this.fail(error) });
+    return this.entries;
+  }
+
   /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
   attach(host: StorageHost): void {
     this.host = host;
@@ -175,7 +186,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (kind === 'rumor' && id < this.store.nextIdOf(origin)) this.archive.startAt(origin, id + 1);
     if (origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
-    this.store.append({ ...entry, receivedFrom, at: this.options.clock.toWall(entry.at) }, metadata);
+    this.store.append(withAcceptance(entry, receivedFrom, this.options.clock.toWall(entry.at)), metadata);
   }
 
   whenPersisted(act: () => void): void {

@@ -1,14 +1,14 @@
-// Restores a node's state from its on-disk log at startup. Segments stay in memory in their encoded form, and a message
-// is decoded only when a peer or a client requests it. This saves startup time and memory.
+// Restores a node's state from its on-disk log at startup. A message is only indexed, and is decoded when a peer or a
+// client requests it. This saves startup time and memory.
 
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { type DataLossScope, RestoredEntries, type RestoredOrigin } from '../../core/rumors/log.js';
-import type { LogEntry } from '../../core/rumors/log-entry.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
-import { MessageRecord } from './log/records.js';
+import type { MessageRecord } from './log/records.js';
+import { StoredEntries } from './log/stored-entries.js';
 import { LAST_OWN_ORIGIN_KEY, NodeStorage } from './node-storage.js';
 import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
@@ -49,7 +49,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds)
     if (current.has(origin)) origins.push({ name: origin, nextId, nextHop: undefined });
-  const storage = new NodeStorage(name, disk, store, peerStore, options, {
+  const storage = new NodeStorage(name, disk, store, peerStore, restorer.stored, options, {
     nextIds,
     entries,
     origins,
@@ -113,53 +113,29 @@ function loadOrStoreName(store: LogStore, { name, defaultName, directory }: Node
   return name ?? defaultName;
 }
 
-/** The contents of a segment, and the position of its first message. */
-interface SegmentBytes {
-  readonly position: number;
-  readonly bytes: Uint8Array;
-}
-
-/** Keeps the segments of a log in memory in encoded form, and decodes their messages on demand. */
+/** Indexes the messages of a log while it is read. */
 export class LogRestorer implements LogReader {
-  entries = new RestoredEntries(0, this);
+  readonly stored: StoredEntries;
+  entries: RestoredEntries;
   nextIds: ReadonlyMap<string, number> = new Map();
   /**
    * The ID after each origin's last route rumor. Route rumors are tracked separately because they are not log entries.
    */
   readonly routeIds = new Map<string, number>();
-  /** The segments that are still referenced, oldest first. */
-  private segments: SegmentBytes[] = [];
-  /** The byte offset of each message within its segment, indexed by position relative to `entries.start`. */
-  private readonly offsets: number[] = [];
-  private readonly record = new MessageRecord();
 
-  constructor(
-    private readonly peerOf: (address: string) => Peer,
-    private readonly clock: Pick<StorageClock, 'fromWall'>,
-  ) {}
+  constructor(peerOf: (address: string) => Peer, clock: Pick<StorageClock, 'fromWall'>) {
+    this.stored = new StoredEntries(peerOf, clock);
+    this.entries = new RestoredEntries(0, this.stored);
+  }
 
   onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
-    this.entries = new RestoredEntries(position, this);
+    this.entries = new RestoredEntries(position, this.stored);
     this.nextIds = nextIds;
   }
 
   onMessage(record: MessageRecord, position: number | undefined): void {
     if (position === undefined) return void this.routeIds.set(record.origin, record.id + 1);
-    if (this.segments.at(-1)?.bytes !== record.bytes) this.segments.push({ position, bytes: record.bytes });
-    this.offsets.push(record.at);
+    this.stored.restore(position, record);
     this.entries.add(record);
-  }
-
-  read(position: number): LogEntry {
-    const { bytes } = this.segments.findLast((segment) => segment.position <= position) as SegmentBytes;
-    const record = this.record.seek(bytes, this.offsets[position - this.entries.start] as number);
-    const entry = record.read() as LogEntry<string>;
-    const receivedFrom = entry.receivedFrom === undefined ? undefined : this.peerOf(entry.receivedFrom);
-    return { ...entry, receivedFrom, at: this.clock.fromWall(entry.at) };
-  }
-
-  release(position: number): void {
-    const second = this.segments[1];
-    if (second !== undefined && second.position <= position) this.segments.shift();
   }
 }

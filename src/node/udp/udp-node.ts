@@ -24,6 +24,7 @@ import { Random } from '../../core/protocol/random.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import { validateClusterKeys } from '../../wire/encryption/cipher-suite.js';
 import { Endpoint } from '../../wire/endpoint.js';
+import { PackedEntries } from '../../wire/packed-entries.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
 import { NODE_CIPHER_SUITE } from '../cipher-suite.js';
 import type { ClusterKeyFile } from '../cluster-key-file.js';
@@ -70,8 +71,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
   private readonly book: AddressBook;
   private readonly endpoint: Endpoint;
   private readonly flushScheduler = new FlushScheduler(
-    () => this.flush(),
-    () => this.endpoint.wake(this.clock.now()),
+    () => this.runStep(() => this.flush()),
+    () => this.runStep(() => this.endpoint.wake(this.clock.now())),
   );
   private readonly configuredPeers: ConfiguredPeers;
   private readonly fileStore: FileStore;
@@ -98,7 +99,9 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       (act) => this.command(({ files }) => act(files)),
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
+    const entryStore = parts.storage?.openEntryStore() ?? new PackedEntries();
     this.endpoint = this.makeEndpoint();
+    this.node.log.offloadTo(entryStore);
     this.stallLogger = new StallLogger((now) => this.node.listStalls(now), parts.report);
     this.onEvent(
       new Set(['dropped']),
@@ -268,8 +271,17 @@ export class UdpNode extends NodeControlBase implements NodeControl {
    * Runs a command whose result is not needed. If the node is paused, the command is deferred until the node resumes.
    */
   private runOrDefer(act: (node: Node) => void): void {
-    if (this.backlog === undefined) this.command(act);
+    if (this.backlog === undefined) this.runStep(() => this.command(act));
     else this.deferredSteps.push(act);
+  }
+
+  /** Runs a step that has no caller. If it cannot read the log, the storage has already started to stop the node. */
+  private runStep(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      if (this.failure === undefined || !(error instanceof PeersterError) || error.code !== 'DISK_FAILED') throw error;
+    }
   }
 
   private listen(): DatagramTransport {
@@ -285,7 +297,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     if (this.backlog !== undefined) return this.backlog.put({ bytes, host, port });
     // A datagram with source port 0 must be spoofed, and no reply can be sent to it.
     if (port === 0) return this.counters.countDrop('malformed');
-    this.endpoint.onDatagram(bytes, this.book.intern(host, port), this.clock.now());
+    this.runStep(() => this.endpoint.onDatagram(bytes, this.book.intern(host, port), this.clock.now()));
     this.flushScheduler.requestFlush();
   }
 

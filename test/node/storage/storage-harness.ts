@@ -20,9 +20,10 @@ interface StorageHarnessOptions {
   /** Number of recent messages to load into memory. */
   readonly messages?: number;
   readonly sync?: SyncMode;
+  readonly retentionBytes?: number;
 }
 
-/** A test node named "Ann" whose log is stored on an in-memory disk, with a retention limit of 60 kB. */
+/** A test node named "Ann" whose log is stored on an in-memory disk, by default with a retention limit of 60 kB. */
 export class StorageHarness {
   /** Codes of the errors that the storage has reported through `onFailure`. */
   readonly failures: string[] = [];
@@ -36,7 +37,16 @@ export class StorageHarness {
 
   constructor(
     private readonly disk: TestLogDisk,
-    { seed, cluster, epoch, memory, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
+    {
+      seed,
+      cluster,
+      epoch,
+      memory,
+      settings,
+      messages = 1_000_000,
+      sync = 'always',
+      retentionBytes = 60_000,
+    }: StorageHarnessOptions,
   ) {
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
@@ -45,7 +55,7 @@ export class StorageHarness {
       defaultName: 'Ann',
       directory: 'ann-data',
       sync,
-      retention: { bytes: 60_000 },
+      retention: { bytes: retentionBytes },
       messages,
       clock: {
         toWall: (at) => at,
@@ -62,6 +72,7 @@ export class StorageHarness {
       onStall: (message) => void this.stalls.push(message),
       onUnreadable: (message) => void this.unreadable.push(message),
     });
+    const entryStore = this.storage.openEntryStore();
     this.node = new NodeHarness({
       name: 'Ann',
       cluster,
@@ -70,6 +81,7 @@ export class StorageHarness {
       memory,
       settings: { ...settings },
     });
+    this.node.node.log.offloadTo(entryStore);
     this.storage.attach({
       step: (act) => act(this.node.node),
       query: (read) => read(this.node.node),

@@ -83,6 +83,10 @@ export class LogStore {
   full: PeersterError | undefined;
   /** Called each time that a write fails because the disk is full. */
   onFull: () => void = () => {};
+  /** Called with the file offset and the segment's salt of each appended record that has a position. */
+  onAppended: ((position: number, offset: number, salt: number) => void) | undefined;
+  /** Called before retention deletes a segment, with the position after the segment's last message. */
+  onRemoving: (segment: SegmentInfo, endPosition: number) => void = () => {};
   /** Returns the position from which retention must keep all messages, because no neighbor has some of them. */
   getFirstKeptPosition: () => number = () => Number.POSITIVE_INFINITY;
   /**
@@ -157,7 +161,10 @@ export class LogStore {
    * @returns The position of the message, or undefined for a route rumor.
    */
   append(message: StoredEntry, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
-    this.nextGroup()?.add(RecordKind.message, encodeMessage(message, metadata));
+    const group = this.nextGroup();
+    const offset = group?.add(RecordKind.message, encodeMessage(message, metadata));
+    if (group !== undefined && message.kind !== 'route')
+      this.onAppended?.(this.state.position, offset as number, group.segment.salt);
     for (const record of metadata) this.state.setMetadata(record);
     return this.state.add(summarize(message));
   }
@@ -336,12 +343,7 @@ export class LogStore {
     this.savedEnd = group.endPosition;
     this.segments.lastSaved = { number: group.segment.number, end: group.end };
     this.dropFirst();
-    this.segments.removeOld(
-      group.segment.number,
-      this.groups.at(-1)?.end ?? 0,
-      this.options.now(),
-      this.getFirstKeptPosition,
-    );
+    this.segments.removeOld(group.segment.number, this.groups.at(-1)?.end ?? 0, this.options.now(), this);
     for (const { onSaved } of group.waiters) onSaved(undefined);
     this.flush();
   }
@@ -444,13 +446,15 @@ class RecordGroup {
     return this.at + this.size;
   }
 
-  add(kind: number, body: Uint8Array): void {
+  /** Adds a record and returns its file offset. */
+  add(kind: number, body: Uint8Array): number {
     if (body.length > MAX_BODY_BYTES) throw new RangeError(`log record exceeds the limit of ${MAX_BODY_BYTES} bytes`);
     const [at, end] = [this.used, this.used + RECORD_FRAME_BYTES + body.length];
     if (end > this.bytes.length) this.grow(2 * end);
     this.bytes.set(body, at + RECORD_FRAME_BYTES);
     this.frame(at, end, kind);
     this.used = end;
+    return this.at + at;
   }
 
   private grow(size: number): void {
@@ -581,13 +585,18 @@ class SegmentList {
    *
    * @param saved Number of the newest segment that is on disk.
    * @param newestBytes Size of the newest segment.
-   * @param getFirstKeptPosition Returns the position from which all messages are kept regardless of the limits.
    */
-  removeOld(saved: number, newestBytes: number, now: number, getFirstKeptPosition: () => number): void {
+  removeOld(
+    saved: number,
+    newestBytes: number,
+    now: number,
+    store: Pick<LogStore, 'getFirstKeptPosition' | 'onRemoving'>,
+  ): void {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     for (let next = this.segments[1]; next !== undefined && next.number <= saved; next = this.segments[1]) {
       if (this.finishedBytes + newestBytes <= bytes && now - next.at <= age) break;
-      if (getFirstKeptPosition() < next.position) break;
+      if (store.getFirstKeptPosition() < next.position) break;
+      store.onRemoving(this.segments[0] as SegmentInfo, next.position);
       this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
     }
     this.removeNext();

@@ -6,6 +6,7 @@ import type { GapReason } from '../../../core/protocol/events.js';
 import { type ClusterFields, messageSize, routeRumor, rumor } from '../../../core/protocol/packet.js';
 import { type DurableEntry, type EntrySummary, type LogEntryKind, summarize } from '../../../core/rumors/log-entry.js';
 import { CLUSTER_FIELDS_TAG, readClusterFields, writeClusterFields } from '../../../wire/cluster-fields.js';
+import { RUMOR_DATA, writeRumorField } from '../../../wire/codec.js';
 import {
   beginLengthDelimitedField,
   endLengthDelimitedField,
@@ -62,6 +63,7 @@ const RECEIVED_FROM = 0x32;
 const TIME = 0x38;
 const RAW = 0x42;
 const METADATA = 0x4a;
+const RUMOR = 0x52;
 const FIRST_ID = 0x78;
 const IS_RETRY = 0xb8;
 const DATA = 0xc2;
@@ -80,9 +82,23 @@ function encodeBody(write: (target: Uint8Array) => number): Uint8Array {
   return scratch.subarray(0, write(scratch));
 }
 
+/** Returns an entry with another sender and time. A spread would be several times slower on this path. */
+export function withAcceptance<From>(
+  entry: DurableEntry<unknown>,
+  receivedFrom: From | undefined,
+  at: number,
+): DurableEntry<From> {
+  if (entry.kind === 'gap') return { kind: 'gap', origin: entry.origin, gap: entry.gap, receivedFrom, at };
+  if (entry.kind === 'route') return { kind: 'route', rumor: entry.rumor, receivedFrom, at };
+  return { kind: entry.kind, message: entry.message, receivedFrom, at } as DurableEntry<From>;
+}
+
 export function encodeMessage(entry: StoredEntry, metadata: readonly MetadataRecord[]): Uint8Array {
   return encodeBody((target) => {
     let end = writeEntry(target, entry);
+    if (entry.receivedFrom !== undefined) end = writeTextField(target, end, RECEIVED_FROM, entry.receivedFrom);
+    end = writeUintField(target, end, TIME, entry.at);
+    if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
     for (const { key, value } of metadata) {
       const start = beginLengthDelimitedField(target, end, METADATA);
       end = endLengthDelimitedField(target, start, writeFields(target, start, [key, value]));
@@ -91,15 +107,15 @@ export function encodeMessage(entry: StoredEntry, metadata: readonly MetadataRec
   });
 }
 
+/** Writes the message or the gap of an entry. A canonically encoded rumor is written exactly as peers receive it. */
 function writeEntry(target: Uint8Array, entry: StoredEntry): number {
+  if ('message' in entry && entry.message.kind === 'rumor' && entry.message.raw === undefined)
+    return writeRumorField(target, 0, RUMOR, entry.message);
   const { kind, origin, id } = summarize(entry);
   let end = writeUintField(target, writeTextField(target, 0, ORIGIN, origin), ID, id);
   if (kind !== 'rumor' && kind !== 'route') end = writeUintField(target, end, KIND, KINDS.indexOf(kind));
-  if (entry.receivedFrom !== undefined) end = writeTextField(target, end, RECEIVED_FROM, entry.receivedFrom);
-  end = writeUintField(target, end, TIME, entry.at);
   if (entry.kind === 'gap')
     return writeUintField(target, writeTextField(target, end, TEXT, entry.gap.reason), FIRST_ID, entry.gap.firstId);
-  if (entry.kind === 'retry') end = writeUintField(target, end, IS_RETRY, 1);
   const message = entry.kind === 'route' ? entry.rumor : entry.message;
   const { payload = '', attributes } = message.content ?? {};
   if (typeof payload !== 'string') end = writeBytesField(target, end, DATA, payload);
@@ -217,11 +233,23 @@ export class MessageRecord implements EntrySummary {
     this.isBinary = this.isRetry = false;
     this.attributes = NO_ATTRIBUTES;
     this.raw = this.cluster = this.destination = this.receivedFrom = undefined;
+    this.readFields(reader, onMetadata);
+    if (this.kind === 'rumor' && this.payload.length === 0) this.kind = 'route';
+  }
+
+  /** Reads the fields of the record or of its embedded RumorMessage, which has the same tags except for `RUMOR_DATA`. */
+  private readFields(reader: ProtobufReader, onMetadata: (record: MetadataRecord) => void): void {
     while (reader.offset < reader.end) {
       const tag = reader.tag();
-      if (tag === ORIGIN) this.origin = reader.name();
+      if (tag === RUMOR) {
+        const outer = reader.enter();
+        this.readFields(reader, onMetadata);
+        reader.leave(outer);
+      } else if (tag === TEXT || tag === DATA || tag === RUMOR_DATA) {
+        this.payload = reader.view();
+        this.isBinary = tag !== TEXT;
+      } else if (tag === ORIGIN) this.origin = reader.name();
       else if (tag === ID) this.firstId = this.id = reader.uint32();
-      else if (tag === TEXT || tag === DATA) [this.payload, this.isBinary] = [reader.view(), tag === DATA];
       else if (tag === KIND) this.kind = KINDS[reader.uint32()] ?? 'rumor';
       else if (tag === DESTINATION) this.destination = reader.name();
       else if (tag === RECEIVED_FROM) this.receivedFrom = reader.name();
@@ -233,7 +261,6 @@ export class MessageRecord implements EntrySummary {
       else if (tag === CLUSTER_FIELDS_TAG) [this.cluster, this.attributes] = readClusterFields(reader);
       else reader.skip(tag, 0);
     }
-    if (this.kind === 'rumor' && this.payload.length === 0) this.kind = 'route';
   }
 
   /** Points this object to the record body at offset `at`. The record's checksum must already have been verified. */

@@ -180,7 +180,7 @@ describe('log recovery with a damaged header in the newest segment', () => {
   test.each([
     [16, 1],
     [512, 8],
-    [4_096, 69],
+    [4_096, 67],
   ])(
     'the log rejects a segment whose first %i bytes are zeroed, but messages from number %i onward can be salvaged',
     (bytes, first) => {

@@ -1,0 +1,71 @@
+// Tests that a node with a data directory reads its older log entries from the disk.
+
+import { deepStrictEqual } from 'node:assert';
+import { describe, expect, test } from 'vitest';
+import { createContent } from '../../../src/core/protocol/content.js';
+import { rumor } from '../../../src/core/protocol/packet.js';
+import { MessageRecord, RECORD_FRAME_BYTES, writeFrame } from '../../../src/node/storage/log/records.js';
+import { variedEntry } from '../../support/varied-entries.js';
+import { TestLogDisk } from './log/test-log-disk.js';
+import { StorageHarness } from './storage-harness.js';
+
+const COUNT = 2_000;
+
+function fill(ann: StorageHarness, from: number, to: number): void {
+  for (let position = from; position < to; position++) {
+    ann.node.node.log.append(variedEntry(position));
+    if (position % 50 === 0) ann.save();
+  }
+  ann.save();
+}
+
+function expectEntries({ node }: StorageHarness, count: number): void {
+  for (let position = 0; position < count; position++)
+    deepStrictEqual(node.node.log.at(position), variedEntry(position));
+}
+
+describe('StoredEntries', () => {
+  test('reads the entries of several segments from before and after a restart', () => {
+    const [disk, options] = [new TestLogDisk(), { seed: 1, retentionBytes: 1_000_000 }];
+    const ann = new StorageHarness(disk, options);
+    fill(ann, 0, COUNT);
+    expectEntries(ann, COUNT);
+    const restarted = new StorageHarness(disk.afterKill(), { ...options, seed: 2 });
+    expectEntries(restarted, COUNT);
+    fill(restarted, COUNT, 2 * COUNT);
+    expectEntries(restarted, 2 * COUNT);
+    expect(disk.files.size).toBeGreaterThan(2);
+  });
+
+  test('keeps the entries that the log retains after retention has deleted their segments', () => {
+    const disk = new TestLogDisk();
+    const ann = new StorageHarness(disk, { seed: 1 });
+    fill(ann, 0, COUNT);
+    expect(disk.files.has('00000001.segment')).toBe(false);
+    expectEntries(ann, COUNT);
+  });
+
+  test('keeps unsaved entries in memory', () => {
+    const ann = new StorageHarness(new TestLogDisk(), { seed: 1 });
+    for (let position = 0; position < COUNT; position++) ann.node.node.log.append(variedEntry(position));
+    expectEntries(ann, COUNT);
+  });
+
+  test('stops the node instead of returning a damaged entry', () => {
+    const disk = new TestLogDisk();
+    const ann = new StorageHarness(disk, { seed: 1, retentionBytes: 100_000_000 });
+    fill(ann, 0, COUNT);
+    disk.newest.bytes.fill(1, 5_000, 5_001);
+    expect(() => expectEntries(ann, COUNT)).toThrow(/00000001.segment is damaged at byte/);
+    expect(ann.failures).toEqual(['DISK_FAILED']);
+  });
+});
+
+test('MessageRecord reads a rumor that was stored as individual fields', () => {
+  const body = [10, 1, 65, 16, 3, 56, 9, 0xc2, 1, 2, 7, 8, 0xb2, 1, 2, 8, 5];
+  const bytes = Uint8Array.of(...new Uint8Array(RECORD_FRAME_BYTES), ...body);
+  writeFrame(bytes, 0, bytes.length, 4, 0);
+  const cluster = { publishedAt: 5, requestId: '', requestIndex: 0, previous: undefined };
+  const message = rumor('A', 3, createContent(Uint8Array.of(7, 8)), undefined, cluster);
+  expect(new MessageRecord().seek(bytes, RECORD_FRAME_BYTES).read()).toEqual({ kind: 'message', message, at: 9 });
+});

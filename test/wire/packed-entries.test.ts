@@ -1,0 +1,102 @@
+// Tests that rumors keep their wire encoding, and that a log returns the same entries after packing them.
+
+import { deepStrictEqual } from 'node:assert';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { fingerprintContent } from '../../src/core/modes/retry-filter.js';
+import { createContent, pickAttributes } from '../../src/core/protocol/content.js';
+import { detachRumor, type MessageRumor, rumor } from '../../src/core/protocol/packet.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
+import type { LogEntry } from '../../src/core/rumors/log-entry.js';
+import { cacheEncoding, decode, encode } from '../../src/wire/codec.js';
+import { PackedEntries } from '../../src/wire/packed-entries.js';
+import { variedEntry } from '../support/varied-entries.js';
+
+describe('PackedEntries', () => {
+  test.each([
+    { limit: 'no limit', entries: 10_000, bytes: 1e9 },
+    { limit: 'a limit on entries', entries: 1_700, bytes: 1e9 },
+    { limit: 'a limit on bytes near the unpacked tail', entries: 10_000, bytes: 150_000 },
+  ])('returns and evicts the same entries as a log of objects, with $limit', ({ entries, bytes }) => {
+    const [plain, packed] = [undefined, new PackedEntries()].map((store) => {
+      const evicted: LogEntry[] = [];
+      const log = new MessageLog(entries, bytes, { onEvicted: (entry) => evicted.push(entry) });
+      if (store !== undefined) log.offloadTo(store);
+      for (let position = 0; position < 3_000; position++) log.append(variedEntry(position));
+      const retained = Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index));
+      return { evicted, retained, bytes: log.bytes };
+    });
+    deepStrictEqual(packed, plain); // Much faster than `toEqual` for thousands of byte arrays.
+    expect(plain?.retained.length).toBeGreaterThan(1_024);
+  });
+
+  test('replaces old rumor objects with views of one buffer', () => {
+    const log = new MessageLog();
+    log.offloadTo(new PackedEntries());
+    for (let id = 1; id <= 2_000; id++)
+      log.append({ kind: 'message', message: rumor('Ann', id, 'hi'), receivedFrom: undefined, at: 0 });
+    const bufferAt = (position: number) => (log.at(position) as { message: MessageRumor }).message.encoding?.buffer;
+    expect(bufferAt(0)).toBeDefined();
+    expect(bufferAt(1)).toBe(bufferAt(0));
+    expect(bufferAt(1_999)).toBeUndefined();
+  });
+});
+
+describe('the encoding of a rumor', () => {
+  const cluster = { publishedAt: 5, requestId: 'r', requestIndex: 1, previous: undefined };
+  const binary = () =>
+    rumor('Ann', 1, createContent(Uint8Array.of(1, 2), pickAttributes({ topic: 't' })), undefined, cluster);
+
+  test('shares memory with the datagram until the rumor is detached', () => {
+    const datagram = encode(binary(), 'course');
+    const received = decode(datagram, 'course', true) as MessageRumor;
+    expect(received.encoding?.buffer).toBe(datagram.buffer);
+    const detached = detachRumor(received);
+    datagram.fill(0);
+    expect(encode(detached, 'course')).toEqual(encode(binary(), 'course'));
+  });
+
+  test('is not inherited by a modified copy', () => {
+    const original = binary();
+    cacheEncoding(original);
+    expect(decode(encode({ ...original, id: 2 }, 'course'), 'course')).toMatchObject({ id: 2 });
+  });
+
+  test('is reproduced whatever the order and the values of the cluster fields', () => {
+    const field = fc.constantFrom(
+      [8, 0],
+      [8, 5],
+      [18, 0],
+      [18, 1, 114],
+      [24, 0],
+      [24, 1],
+      [24, 128, 0],
+      [42, 0],
+      [42, 1, 116],
+    );
+    fc.assert(
+      fc.property(fc.array(field, { maxLength: 4 }), fc.boolean(), (fields, isShared) => {
+        const body = [10, 1, 65, 16, 1, 26, 1, 120, 0xb2, 1, fields.flat().length, ...fields.flat()];
+        const datagram = Uint8Array.of(18, body.length, ...body);
+        const received = decode(datagram, 'course', isShared) as MessageRumor;
+        expect(encode(detachRumor(received), 'course')).toEqual(datagram);
+      }),
+      { numRuns: 1_000 },
+    );
+  });
+});
+
+test('fingerprintContent distinguishes payload types, topics and any two flipped bits', () => {
+  const contents = [
+    createContent('a'),
+    createContent(Uint8Array.of(97)),
+    createContent('a', pickAttributes({ topic: 't' })),
+  ];
+  for (let first = 0; first < 80; first++)
+    for (let second = first; second < 80; second++) {
+      const bytes = new Uint8Array(10);
+      for (const bit of [first, second]) bytes[bit >> 3] = (bytes[bit >> 3] as number) | (1 << (bit & 7));
+      contents.push(createContent(bytes));
+    }
+  expect(new Set(contents.map((content) => fingerprintContent(content, 7))).size).toBe(contents.length);
+});
