@@ -202,7 +202,7 @@ export class LogStore {
     const group = this.groups[0];
     if (group === undefined || (group.size === 0 && (this.isSynced || !this.needsSync(group)))) return;
     this.isWriting = true;
-    if (group === this.openGroup) this.open(new RecordGroup(group.segment, group.end));
+    if (group === this.openGroup) this.open(new RecordGroup(group.segment, group.end, EMPTY, group.size));
     group.segment.file.write(group.at, group.complete(this.isSynced), (error) => {
       if (error !== null) this.onDiskError(error, true);
       else if (this.needsSync(group)) this.syncGroup(group);
@@ -411,7 +411,8 @@ interface OpenSegment {
   readonly salt: number;
 }
 
-const INITIAL_GROUP_BYTES = 65_536;
+/** Bounds on the initial size of a group's buffer, which follows the size of the previous group to avoid growing. */
+const INITIAL_GROUP_BYTES = { min: 4_096, max: 2_097_152 };
 
 /** A batch of records that are written together and share one sync (group commit). */
 class RecordGroup {
@@ -425,13 +426,16 @@ class RecordGroup {
   /**
    * @param at File offset at which the write starts.
    * @param prefix Bytes to write before the group: a file header, or an unsynced tail that must be rewritten.
+   * @param previousSize Size of the previous group, in bytes.
    */
   constructor(
     readonly segment: OpenSegment,
     readonly at: number,
     private readonly prefix: Uint8Array = EMPTY,
+    previousSize = 0,
   ) {
-    this.bytes = new Uint8Array(Math.max(INITIAL_GROUP_BYTES, 2 * prefix.length));
+    const expected = Math.min(previousSize + (previousSize >>> 2), INITIAL_GROUP_BYTES.max);
+    this.bytes = new Uint8Array(Math.max(INITIAL_GROUP_BYTES.min, expected, 2 * prefix.length));
     this.bytes.set(prefix);
     this.used = prefix.length + GROUP_HEADER_BYTES;
   }
