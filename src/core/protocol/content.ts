@@ -67,13 +67,9 @@ export function createContent(payload: string | Uint8Array, attributes = NO_ATTR
   return wrapContent(typeof payload === 'string' ? payload : new Uint8Array(payload), attributes);
 }
 
-/** Like `createContent`, but does not copy the payload. Pass `payloadBytes` if the encoded size is already known. */
-export function wrapContent(
-  payload: string | Uint8Array,
-  attributes: ContentAttributes,
-  payloadBytes = contentSize(payload, NO_ATTRIBUTES),
-): Content {
-  return { payload, attributes, size: payloadBytes + contentSize('', attributes) };
+/** Like `createContent`, but does not copy the payload. */
+export function wrapContent(payload: string | Uint8Array, attributes: ContentAttributes): Content {
+  return { payload, attributes, size: contentSize(payload, attributes) };
 }
 
 /** Returns the size of a payload and its attributes, in bytes. Text counts as UTF-8. */
