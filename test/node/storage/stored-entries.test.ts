@@ -3,7 +3,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { describe, expect, test } from 'vitest';
 import { createContent } from '../../../src/core/protocol/content.js';
-import { rumor } from '../../../src/core/protocol/packet.js';
+import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { MessageRecord, RECORD_FRAME_BYTES, writeFrame } from '../../../src/node/storage/log/records.js';
 import { variedEntry } from '../../support/varied-entries.js';
 import { TestLogDisk } from './log/test-log-disk.js';
@@ -22,6 +22,13 @@ function fill(ann: StorageHarness, from: number, to: number): void {
 function expectEntries({ node }: StorageHarness, count: number): void {
   for (let position = 0; position < count; position++)
     deepStrictEqual(node.node.log.at(position), variedEntry(position));
+}
+
+/** Returns the total size of the buffers that a value keeps alive. */
+function bufferBytesOf(value: unknown): number {
+  if (ArrayBuffer.isView(value)) return value.buffer.byteLength;
+  if (typeof value !== 'object' || value === null) return 0;
+  return Object.values(value).reduce((sum: number, each) => sum + bufferBytesOf(each), 0);
 }
 
 describe('StoredEntries', () => {
@@ -43,6 +50,21 @@ describe('StoredEntries', () => {
     fill(ann, 0, COUNT);
     expect(disk.files.has('00000001.segment')).toBe(false);
     expectEntries(ann, COUNT);
+  });
+
+  test('does not keep the route rumors of deleted segments in memory', () => {
+    const disk = new TestLogDisk();
+    const ann = new StorageHarness(disk, { seed: 1 });
+    const { log } = ann.node.node;
+    for (let position = 0, id = 1; position < 20; position++) {
+      log.append(variedEntry(position));
+      for (const end = id + 400; id < end; id++)
+        log.persist({ kind: 'route', rumor: routeRumor('Ann', id), receivedFrom: undefined, at: 0 });
+      ann.save();
+    }
+    expect(disk.files.has('00000010.segment')).toBe(false);
+    expect(bufferBytesOf(Reflect.get(Reflect.get(log, 'store'), 'spans'))).toBeLessThan(5_000);
+    expectEntries(ann, 20);
   });
 
   test('keeps unsaved entries in memory', () => {

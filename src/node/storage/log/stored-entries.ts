@@ -28,8 +28,16 @@ interface Span {
   readonly salt: number;
   /** The file offset of each entry's record. */
   readonly offsets: number[];
-  /** The whole segment, if it is in memory. */
+  /** The whole segment, if it was read and verified at startup and is still in memory. */
   bytes: Uint8Array | undefined;
+  /** The span's records without the rest of the segment, after retention has deleted the segment. */
+  kept?: KeptRecords;
+}
+
+/** Records that were copied out of a segment, and the offset of each record in `bytes`. */
+interface KeptRecords {
+  readonly bytes: Uint8Array;
+  readonly starts: Uint32Array;
 }
 
 /** An `EntryStore` that is backed by the segments of a log. */
@@ -79,12 +87,10 @@ export class StoredEntries implements EntryStore {
     if (first !== undefined && first.position + first.offsets.length <= position) this.spans.shift();
   }
 
-  private seek({ position, salt, offsets, bytes }: Span, index: number): MessageRecord {
+  private seek({ position, salt, offsets, bytes, kept }: Span, index: number): MessageRecord {
+    if (kept !== undefined) return this.record.seek(kept.bytes, (kept.starts[index] as number) + RECORD_FRAME_BYTES);
     const offset = offsets[index] as number;
-    if (bytes !== undefined) {
-      if (findRecordEnd(bytes, offset, salt + offset) < 0) throw this.fail(`the record at byte ${offset} is damaged`);
-      return this.record.seek(bytes, offset + RECORD_FRAME_BYTES);
-    }
+    if (bytes !== undefined) return this.record.seek(bytes, offset + RECORD_FRAME_BYTES);
     const indexFrom = (from: number): number => lowerBound(0, offsets.length, (at) => (offsets[at] as number) < from);
     const pageStart = offset - (offset % PAGE_BYTES);
     const first = indexFrom(pageStart);
@@ -103,13 +109,29 @@ export class StoredEntries implements EntryStore {
     return this.record.seek(page, at + RECORD_FRAME_BYTES);
   }
 
-  /** Loads a segment that is about to be deleted if the log still retains some of its entries. */
+  /** Copies the entries that the log still retains out of a segment that is about to be deleted. */
   private keep(segment: SegmentInfo, endPosition: number): void {
     try {
-      for (const span of this.spans) if (span.position < endPosition) span.bytes ??= this.load(segment, 0, segment.end);
+      for (const span of this.spans)
+        if (span.position < endPosition && span.bytes === undefined) span.kept ??= this.copyRecords(segment, span);
     } catch {
-      // `load` has reported the failure, which stops the node.
+      // The failure has been reported, which stops the node.
     }
+  }
+
+  /** Route rumors and metadata are left out, because the log's limits do not count them and they can fill a segment. */
+  private copyRecords(segment: SegmentInfo, { salt, offsets }: Span): KeptRecords {
+    const bytes = this.load(segment, 0, segment.end);
+    const starts = new Uint32Array(offsets.length);
+    let size = 0;
+    for (const [index, offset] of offsets.entries()) {
+      const end = findRecordEnd(bytes, offset, salt + offset);
+      if (end < 0) throw this.fail(`${segmentName(segment.number)} is damaged at byte ${offset}`);
+      starts[index] = size;
+      bytes.copyWithin(size, offset, end);
+      size += end - offset;
+    }
+    return { bytes: bytes.slice(0, size), starts };
   }
 
   private load({ number }: SegmentInfo, from: number, to: number): Uint8Array {
