@@ -5,7 +5,8 @@
 // position plus 1.
 //
 // With a `DurableLog`, readers see an entry only after the entry has been persisted, and the log never evicts an entry
-// before that. The node accepts no messages while too many are unsaved.
+// before that. The log can therefore exceed its limits until the storage calls `trim` after the write. The node accepts
+// no messages while too many are unsaved.
 //
 // The newest entries are objects. Older entries are in an `EntryStore` and are decoded on demand. The store has the
 // entries from before a restart, and those that the log hands over after `offloadTo`. The emulator does not offload,
@@ -68,6 +69,12 @@ export class MessageLog {
     return this.firstPosition + this.entries.length;
   }
 
+  /** Whether the log retains too many entries or bytes. A single entry may exceed the limit on bytes. */
+  get isOverLimit(): boolean {
+    const count = this.next - this.oldest;
+    return count > this.capacity || (this.bytes > this.byteCapacity && count > 1);
+  }
+
   /**
    * Whether so much data is waiting for the disk that the node must accept no messages. The limit is a fraction of the
    * log's capacity, so that readers have time to read the entries that a sync reveals before the log evicts them.
@@ -126,9 +133,14 @@ export class MessageLog {
     this.bytes += summary.size;
     const key = indexKey(summary);
     if (key !== undefined) (this.index ??= new LogIndex()).add(key, position);
+    this.trim();
+    return position;
+  }
+
+  /** Evicts the saved entries that exceed the limits, and hands old entries to the store. */
+  trim(): void {
     this.evictExcess();
     if (this.decoded !== undefined) this.offloadExcess();
-    return position;
   }
 
   /**
@@ -200,9 +212,7 @@ export class MessageLog {
 
   /** Evicts the oldest entries until the log is within its limits. The newest and all unsaved entries are kept. */
   private evictExcess(): void {
-    const newest = this.next - 1;
-    while (newest - this.oldest >= this.capacity || (this.bytes > this.byteCapacity && newest > this.oldest)) {
-      if (this.oldest >= this.end) return;
+    while (this.isOverLimit && this.oldest < this.end) {
       const entry = this.at(this.oldest);
       const summary = summarize(entry);
       const key = indexKey(summary);

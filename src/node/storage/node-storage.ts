@@ -34,6 +34,12 @@ const PEERS_INTERVAL_MS = 10_000;
  * undetected.
  */
 const PROGRESS_INTERVAL_MS = 100;
+/**
+ * Delay between a write and the eviction of the entries that were kept because they were unsaved. Watchers read the
+ * newly visible entries in the meantime. The delay is not 0, because the emulator runs watchers only after all events
+ * at the current time.
+ */
+const TRIM_DELAY_MS = 1;
 
 /** Time after which a pending write counts as a stall of the disk. */
 const STALL_TIMEOUT_MS = 5_000;
@@ -82,6 +88,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   private readonly retryTimer: Timer;
   private readonly peersTimer: Timer;
   private readonly progressTimer: Timer;
+  private readonly trimTimer: Timer;
 
   constructor(
     readonly name: string,
@@ -113,6 +120,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.retryTimer = new Timer(clock, RETRY_DELAY_MS, () => store.flush(true));
     this.peersTimer = new Timer(clock, PEERS_INTERVAL_MS, () => this.recordPeersPeriodically());
     this.progressTimer = new Timer(clock, PROGRESS_INTERVAL_MS, () => this.recordNewProgress());
+    this.trimTimer = new Timer(clock, TRIM_DELAY_MS, () => this.host?.step((node) => node.log.trim()));
   }
 
   get directory(): string {
@@ -274,6 +282,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();
+    this.trimTimer.dispose();
     this.flush();
     this.syncTimer.dispose();
     this.retryTimer.dispose();
@@ -350,6 +359,7 @@ export class NodeStorage implements DurableLog, StorageControl {
       this.archive.refresh();
       if (!this.progressTimer.isRunning) this.recordNewProgress();
       this.host?.onSaved();
+      if (this.host?.query((node) => node.log.isOverLimit)) this.trimTimer.restart();
     });
   }
 
@@ -407,6 +417,7 @@ export class NodeStorage implements DurableLog, StorageControl {
 /** A restartable one-shot timer. After `dispose`, the timer never fires again. */
 class Timer {
   private stop: (() => void) | undefined;
+  private isDisposed = false;
 
   constructor(
     private readonly clock: StorageClock,
@@ -414,20 +425,29 @@ class Timer {
     private readonly callback: () => void,
   ) {}
 
+  /** Also true after `dispose`, so that callers do not do the timer's work themselves. */
   get isRunning(): boolean {
-    return this.stop !== undefined;
+    return this.stop !== undefined || this.isDisposed;
   }
 
   start(): void {
+    if (this.isDisposed) return;
     this.stop ??= this.clock.after(this.ms, () => {
       this.stop = undefined;
       this.callback();
     });
   }
 
+  /** Starts the timer, and discards its earlier deadline if it is running. */
+  restart(): void {
+    this.stop?.();
+    this.stop = undefined;
+    this.start();
+  }
+
   dispose(): void {
     this.stop?.();
-    this.stop = () => {};
+    this.isDisposed = true;
   }
 }
 

@@ -44,9 +44,21 @@ describe('a node with a stalled disk', () => {
     receive(ann, 1_100, 'small');
     ann.save();
     expect([...ann.messages.keys()]).toEqual(Array.from({ length: 1_025 }, (_, position) => position));
-    receive(ann, 1, 'small');
+    ann.fireTimers();
+    expect([...ann.messages.keys()]).toEqual(Array.from({ length: 10 }, (_, index) => 1_015 + index));
+  });
+
+  test('retains the same messages after a write that exceeds maxLogBytes as after a restart', () => {
+    const disk = new TestLogDisk();
+    const options = { seed: 1, settings: { maxLogBytes: 10_000 } };
+    const ann = new StorageHarness(disk, options);
+    receive(ann, 100, '\u6771'.repeat(90));
     ann.save();
-    expect(ann.messages.size).toBe(10);
+    ann.fireTimers();
+    const { messages } = ann;
+    ann.close();
+    expect(messages.size).toBeLessThan(100);
+    expect(new StorageHarness(disk, options).messages).toEqual(messages);
   });
 
   test.each([false, true])('holds back a publisher until the write completes (private: %s)', async (isPrivate) => {

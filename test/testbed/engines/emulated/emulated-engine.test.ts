@@ -155,6 +155,26 @@ test('a published message survives a power failure and is reported as accepted a
   expect([network.nextId(0, 'ann'), accepted]).toEqual([2, ['0 ann 1']]);
 });
 
+test('a log that exceeds its limit during a sync shrinks afterward, once watchers have read it', async () => {
+  const network = open({
+    settings: { ...QUIET, maxLogEntries: 10 },
+    storage: { ...RELIABLE_DISK, syncLatency: { min: 20, max: 20 } },
+  });
+  const control = network.control(0) as EmulatedNodeControl;
+  const log = control.query((node) => node.log);
+  const read: number[] = [];
+  // Like a watcher, the listener reads only after the emulator has yielded.
+  control.onChange(() =>
+    queueMicrotask(() => {
+      for (let position = Math.max(log.oldest, read.length); position < log.end; position++) read.push(position);
+    }),
+  );
+  control.command((node) => Array.from({ length: 50 }, () => node.publish('hello')));
+  await network.time.until(() => false, 100);
+  expect(read).toEqual(Array.from({ length: 50 }, (_, position) => position));
+  expect([log.oldest, log.end]).toEqual([40, 50]);
+});
+
 test('a restarted node sees the link changes that were made while it was down', async () => {
   const network = open();
   await network.crash(1);
