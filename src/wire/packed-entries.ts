@@ -49,6 +49,7 @@ class Block {
     const { length } = entries;
     const rumors = entries.map(packableRumorOf);
     const size = rumors.reduce((sum, rumor) => sum + (rumor ? rumorSize(rumor) : 0), 0);
+    // The arrays take 14 bytes per entry. They are ordered by element size, so that each of them is aligned.
     const buffer = new ArrayBuffer(14 * length + size);
     this.end = start + length;
     this.times = new Float64Array(buffer, 0, length);

@@ -1,7 +1,7 @@
 // Encodes the WatchRumors responses that carry messages. This is the hottest path of the API.
 //
 // Consecutive messages usually arrived in one datagram, and differ only in their ID, payload, offset and resume token.
-// Protobuf allows fields in any order, so the generated code encodes all other fields once for such a run of messages.
+// Protobuf allows fields in any order, so the generated code encodes all other fields once for such messages.
 // Each message is a copy of those bytes, followed by its own four fields.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
@@ -43,7 +43,9 @@ export function encodeBatchResponse(
   for (const entry of entries) {
     const previous = messages.at(-1);
     const common =
-      previous !== undefined && isSameRun(previous.entry, entry) ? previous.common : encodeCommon(entry, wallTime);
+      previous !== undefined && haveCommonFields(previous.entry, entry)
+        ? previous.common
+        : encodeCommon(entry, wallTime);
     const size = common.length + ownFieldsSize(entry);
     messages.push({ entry, common, size });
     batchSize += bytesFieldSize(size);
@@ -60,7 +62,7 @@ export function encodeBatchResponse(
 }
 
 /** Returns whether `encodeCommon` has the same result for two entries. */
-function isSameRun(one: VisibleEntry, other: VisibleEntry): boolean {
+function haveCommonFields(one: VisibleEntry, other: VisibleEntry): boolean {
   const first = one.content?.attributes;
   const second = other.content?.attributes;
   return (

@@ -23,7 +23,7 @@ import type { Timer } from '../protocol/timers.js';
 import type { RumorStore } from '../rumors/rumor-store.js';
 
 export interface Publisher {
-  /** Publishes a message under this node's next ID. */
+  /** Publishes messages under this node's next IDs. */
   publish(contents: readonly Content[]): void;
   /** Called when the node may start assigning IDs. */
   onSettled(): void;
