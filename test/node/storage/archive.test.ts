@@ -48,8 +48,7 @@ describe('LogArchive', () => {
     const disk = new TestLogDisk();
     const ann = new StorageHarness(disk, OPTIONS);
     receive(ann, 1, 300);
-    // The log holds 16 entries, but keeps the 18 messages of the last write until the next message arrives.
-    expect(ann.messages.size).toBe(18);
+    expect(ann.messages.size).toBe(16);
     expect(disk.list().length).toBeGreaterThan(2);
     for (const origin of ORIGINS) expect(catchUp(ann, origin, 1)).toEqual(textsOf(origin, 1, 300));
     ann.close();
