@@ -181,7 +181,7 @@ export class FakeControl implements NodeControl {
       listStalls: () => [],
       settings: DEFAULT_SETTINGS,
       log: this.log,
-      publish: (message) => this.publish(typeof message === 'string' ? message : toPublicContent(message).text),
+      publishBatch: (contents) => contents.map((each) => this.publish(toPublicContent(each).text)).at(-1) as number,
       vector: () => [...this.nextIds].map(([identifier, nextId]) => ({ identifier, nextId })),
       nextId: (origin) => this.nextIds.get(origin) ?? 1,
       addPeer: (peer) => this.insertPeer(peer),
