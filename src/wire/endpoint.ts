@@ -248,21 +248,27 @@ export class BundlingQueue {
       else send(packet, to);
     }
     if (batches === undefined) return;
-    for (const [to, list] of batches)
+    for (const [to, list] of batches) {
+      const bundleBytes = this.bundleBytesFor(list, to, node);
       for (const batch of list) {
-        sendBatch(batch, this.bundleBytesFor(batch, to, node), (datagram) => send(datagram, to));
+        sendBatch(batch, bundleBytes, (datagram) => send(datagram, to));
         if (batch.checkpoint !== undefined) send(batch.checkpoint, to);
       }
+    }
   }
 
-  /** Returns the maximum size of the contents of a batch's bundles, so that no bundle needs to be fragmented. */
-  private bundleBytesFor({ rumors, trees }: PeerBatch, to: Peer, { context, peers, settings }: Node): number {
+  /** Returns the maximum size of the contents of a peer's bundles, so that no bundle needs to be fragmented. */
+  private bundleBytesFor(batches: readonly PeerBatch[], to: Peer, { context, peers, settings }: Node): number {
     const overheadBytes = context.outbox.overheadBytes ?? 0;
     const maxBytes = settings.maxBundleBytes - overheadBytes;
     const standardBytes = Math.min(maxBytes, STANDARD_BUNDLE_BYTES - overheadBytes);
-    if (rumors.length === 0 || rumors.length + trees.length === 1) return standardBytes;
-    let bytes = trees[0] === undefined ? 0 : encodedSize(trees[0]);
-    for (const rumor of rumors) bytes += rumorSizeInBundle(rumor);
+    if (!batches.some(({ rumors, trees }) => rumors.length > 0 && rumors.length + trees.length > 1))
+      return standardBytes;
+    let bytes = 0;
+    for (const { rumors, trees } of batches) {
+      if (trees[0] !== undefined) bytes += encodedSize(trees[0]);
+      for (const rumor of rumors) bytes += rumorSizeInBundle(rumor);
+    }
     const wanted = Math.min(bytes, standardBytes) + BUNDLE_HEADER_BYTES;
     // The path to a peer without the fragments capability cannot be probed.
     if (wanted <= SAFE_PACKET_BYTES || !peers.hasCapability(to, Capability.fragments)) return standardBytes;
@@ -278,8 +284,8 @@ export class BundlingQueue {
 }
 
 /**
- * Minimum number of bundles into which a batch is split if they exceed the standard size. Congestion control keeps the
- * batches on a slow or lossy link small, so such a link keeps small datagrams, of which it loses fewer.
+ * Minimum number of bundles that a flush sends to a peer if they exceed the standard size. Congestion control keeps the
+ * bursts on a slow or lossy link small, so such a link keeps small datagrams, of which it loses fewer.
  */
 const MIN_LARGE_BUNDLES = 4;
 
