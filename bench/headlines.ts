@@ -36,7 +36,26 @@ receives every message once, unchanged and in the order of its sender. The compa
 | On disk | \`-data\` with \`-sync=interval\` and \`min_replicas\` 3 | Five replicas, acknowledged by three, with the default sync interval |
 
 The workloads with an MTU of 1,500 run on the loopback interface of a network namespace. That path limits the packet
-size as Ethernet does, but adds no delay or loss.`;
+size as Ethernet does, but adds no delay or loss.
+
+The following shares of CPU profile samples cover the main threads of all five Peerster nodes during one burst. They
+were recorded once on a busy machine, so they are approximate, and \`make bench\` does not update them.
+
+| Stage | 100 bytes | 4 kB |
+| --- | --- | --- |
+| Protocol logic and bundling | 20% | 17% |
+| gRPC: requests, watch responses and HTTP/2 | 18% | 15% |
+| Encryption and decryption | 12% | 15% |
+| Sending datagrams | 8% | 14% |
+| Encoding and decoding packets | 9% | 6% |
+| Packing and reading log entries | 9% | 3% |
+| Garbage collection | 4% | 5% |
+| Native code outside JavaScript calls, including socket reads | 9% | 12% |
+| Other | 12% | 13% |
+
+No single stage dominates, and the kernel dropped no datagrams. Peerster pays for a system call and a new cipher object
+for each datagram, which holds at most two 4 kB messages, whereas JetStream writes many messages at once to an
+unencrypted TCP connection. Each Peerster message is also copied between gRPC, the log, a bundle and the cipher.`;
 
 export const HEADLINES: readonly Headline[] = [
   {
