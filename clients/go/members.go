@@ -59,6 +59,16 @@ func (n *Node) UpdateTags(ctx context.Context, tags map[string]string, removeKey
 	return response.GetTags(), wrap(err)
 }
 
+// ForceLeave retires a failed member: all members report it as left and stop dialing its address. A member that is in
+// fact running becomes alive again when it reconnects. ForceLeave requires the admin scope.
+//
+// ForceLeave fails with reason INVALID_STATE if the member is alive or the node runs without membership, with
+// UNKNOWN_NODE if the node has no member with that name, and with INVALID_REQUEST if the name is malformed.
+func (n *Node) ForceLeave(ctx context.Context, name string) error {
+	_, err := n.RPC.ForceLeave(n.OutgoingContext(ctx), &pb.ForceLeaveRequest{Name: name})
+	return wrap(err)
+}
+
 // MemberWatch is a subscription to the members of a cluster, created by [Node.WatchMembers].
 //
 // Each update has either a snapshot or a change. The first update is a snapshot. The watch reconnects automatically.

@@ -40,6 +40,21 @@ func TestMembersAreFilteredByTags(t *testing.T) {
 	}
 }
 
+func TestForceLeaveRetiresOnlyFailedMembers(t *testing.T) {
+	t.Parallel()
+	ctx, network := testContext(t), createCluster(t)
+	node := network.Node("n1")
+	if err := node.ForceLeave(ctx, "n3"); peerster.ReasonOf(err) != "INVALID_STATE" {
+		t.Errorf("ForceLeave of a live member returned %v, want INVALID_STATE", err)
+	}
+	check(t, network.Kill(ctx, "n3"))
+	must(network.Advance(ctx, 20*time.Second))(t)
+	check(t, node.ForceLeave(ctx, "n3"))
+	if members := must(node.Members(ctx, nil))(t); len(members) != 3 || members[2].State != peerster.MemberLeft {
+		t.Errorf("Members returned %v, want n3 to have left", members)
+	}
+}
+
 func TestMemberWatchSurvivesTimeoutAndRestart(t *testing.T) {
 	t.Parallel()
 	ctx, network := testContext(t), createCluster(t)

@@ -28,7 +28,7 @@ import { withBackpressure } from '../node/control/backpressure.js';
 import { awaitVersionVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { checkDrainReport } from '../node/control/drain-report.js';
 import { followSearch } from '../node/control/follow-files.js';
-import { requireMembership, updateTags } from '../node/control/membership.js';
+import { forceLeave, requireMembership, updateTags } from '../node/control/membership.js';
 import { listVersionVector } from '../node/control/version-vector.js';
 import { type EntryFilter, readEntry, type VisibleEntry } from '../node/log-reader.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../node/logging/line-formatter.js';
@@ -431,6 +431,18 @@ export class EmbeddedNode implements AsyncDisposable {
     { remove = [] }: { readonly remove?: readonly string[] } = {},
   ): Record<string, string> {
     return withPublicErrors(() => updateTags(this.udp, tags, remove));
+  }
+
+  /**
+   * Retires a failed member: all members report it as left and stop dialing its address. A member that is in fact
+   * running becomes alive again when it reconnects.
+   *
+   * @param name - The name of the failed member.
+   * @throws {PeersterError} `INVALID_STATE` if the member is alive or the node runs without membership, `UNKNOWN_NODE`
+   *   if the node has no member with that name, `INVALID_REQUEST` if the name is malformed, or `CLOSED`.
+   */
+  forceLeave(name: string): void {
+    withPublicErrors(() => forceLeave(this.udp, name));
   }
 
   /**

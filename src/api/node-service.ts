@@ -3,7 +3,7 @@
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
 import { checkDrainReport } from '../node/control/drain-report.js';
 import { cancelDownload } from '../node/control/follow-files.js';
-import { updateTags } from '../node/control/membership.js';
+import { forceLeave, updateTags } from '../node/control/membership.js';
 import { getScope } from './access/scope.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
 import {
@@ -41,6 +41,10 @@ export function createNodeService(
     ...createMemberReaders(context),
     join: (request, call) => joinCluster(context, request, call),
     updateTags: ({ tags, removeKeys }) => ({ tags: updateTags(context.control, tags, removeKeys) }),
+    forceLeave: ({ name }) => {
+      forceLeave(context.control, name);
+      return {};
+    },
     searchFiles: (request, call) => searchFiles(context, request, call),
     cancelSearch: (request, call) => cancelSearch(context, request, call),
     listRoutes: (request, call) => listRoutes(context, request, call),

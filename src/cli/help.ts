@@ -20,6 +20,7 @@ const COMMAND_GROUPS = {
   'Cluster commands': [
     ['members', "list or watch the members of a node's cluster"],
     ['join', 'join a running node to a cluster'],
+    ['force-leave', 'retire a failed member of a cluster'],
     ['tags', "list, set or remove a node's tags"],
   ],
   'Message commands': [

@@ -16,6 +16,7 @@ const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => P
   peers: async () => (await import('./node-client/messages.js')).peersCommand,
   members: async () => (await import('./node-client/members.js')).membersCommand,
   join: async () => (await import('./node-client/members.js')).joinCommand,
+  'force-leave': async () => (await import('./node-client/members.js')).forceLeaveCommand,
   tags: async () => (await import('./node-client/members.js')).tagsCommand,
   search: async () => (await import('./node-client/files.js')).searchCommand,
   routes: async () => (await import('./node-client/messages.js')).routesCommand,

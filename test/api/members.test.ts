@@ -33,6 +33,7 @@ describe('membership RPCs', () => {
       () => stepReader(client.watchMembers({})).next(),
       () => client.join({ addresses: ['127.0.0.1:1'] }),
       () => client.updateTags({}),
+      () => client.forceLeave({ name: 'bob' }),
     ];
     for (const start of calls)
       expect(await callError(start())).toMatchObject({

@@ -1,4 +1,4 @@
-// Tests `peerster members`, `join` and `tags` against an emulated cluster on a network server.
+// Tests `peerster members`, `join`, `force-leave` and `tags` against an emulated cluster on a network server.
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { main } from '../../src/cli/main.js';
@@ -53,6 +53,21 @@ describe('membership commands', () => {
     expect(await outputOf('status --node n1')).toMatch(
       /^Encryption: +disabled.*\nMembership: +joined, 1 neighbor\nMembers: +2 alive, 1 failed, 0 left\nTags: +zone=a$/m,
     );
+  });
+
+  test('force-leave retires a failed member, and explains why it refuses other names', async () => {
+    await outputOf('network crash n3');
+    await outputOf('network advance 20s');
+    for (let count = 0; count < 2; count++)
+      expect(await outputOf('force-leave n3 --node n1')).toBe('forced n3 to leave\n');
+    await outputOf('network advance 1s');
+    expect(parseLines(await outputOf('members --node n2 --json --state left'))).toMatchObject([{ name: 'n3' }]);
+    for (const name of ['n1', 'n2'])
+      expect(await run(`force-leave ${name} --node n1`)).toEqual([1, '', expect.stringContaining('member is alive')]);
+    expect(await run('force-leave n9 --node n1')).toEqual([1, '', expect.stringContaining('no member with that name')]);
+    await outputOf('network restart n3');
+    await outputOf('network advance 10s');
+    expect(parseLines(await outputOf('members --node n2 --json --state alive'))).toHaveLength(3);
   });
 
   test('members notes that the node has not reached a seed', async () => {

@@ -34,6 +34,8 @@ def test_members_are_filtered_by_state_and_tags(cluster: Network) -> None:
     assert [member.reason for member in node.members(state=[MemberState.FAILED, "left"])] == ["unreachable"]
     summary = node.info().membership
     assert summary is not None and (summary.alive_count, summary.failed_count) == (2, 1)
+    node.force_leave("n3")
+    assert [member.name for member in node.members(state="left")] == ["n3"]
 
 
 def test_member_watch_survives_a_timeout_and_a_restart(cluster: Network) -> None:

@@ -403,6 +403,18 @@ export class Node implements AsyncDisposable {
     return (await this.rpc.updateTags({ tags, removeKeys: remove }, options)).tags;
   }
 
+  /**
+   * Retires a failed member: all members report it as left and stop dialing its address. A member that is in fact
+   * running becomes alive again when it reconnects. Requires the admin scope.
+   *
+   * @param name - The name of the failed member.
+   * @throws {PeersterError} `INVALID_STATE` if the member is alive or the node runs without membership, `UNKNOWN_NODE`
+   *   if the node has no member with that name, or `INVALID_REQUEST` if the name is malformed.
+   */
+  async forceLeave(name: string, options: CallOptions = {}): Promise<void> {
+    await this.rpc.forceLeave({ name }, options);
+  }
+
   /** Returns the routing table, which has the next hop for each known destination. */
   routes(options: CallOptions = {}): Promise<readonly Route[]> {
     return readAll((page) => this.rpc.listRoutes(page, options), 'routes');

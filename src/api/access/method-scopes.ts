@@ -23,6 +23,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     WatchMembers: 'read',
     Join: 'write',
     UpdateTags: 'write',
+    ForceLeave: 'admin',
     SearchFiles: 'write', // Searching requires `write` because it sends packets to other nodes.
     CancelSearch: 'write',
     ListRoutes: 'read',

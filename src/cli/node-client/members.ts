@@ -1,4 +1,4 @@
-// The commands for cluster membership: `peerster members`, `peerster join` and `peerster tags`.
+// The commands for cluster membership: `peerster members`, `peerster join`, `peerster force-leave` and `peerster tags`.
 
 import { Argument, Option } from 'commander';
 import type { Node } from '../../../clients/typescript/src/node.js';
@@ -155,6 +155,20 @@ export const joinCommand = commanderCommand((io) =>
       if (flags.json) io.out(formatJsonMessage(JoinResponse, { reachedAddresses: [...reached] }));
       else if (reached.length === 0) io.out('nothing to join: all addresses belong to this node\n');
       else io.out(`joined through ${escapeName(reached.join(', '))}\n`);
+    }),
+);
+
+/** The `peerster force-leave NAME` command. */
+export const forceLeaveCommand = commanderCommand((io) =>
+  nodeClientParser(
+    'force-leave',
+    'Retires a failed member: all members report it as left and stop dialing its address. A member that is in fact running becomes alive again when it reconnects.',
+    ['peerster force-leave bob'],
+  )
+    .argument('<name>', 'name of the failed member')
+    .action(async (name: string, flags: NodeClientFlags) => {
+      await withNodeConnection(flags, (node) => node.forceLeave(name));
+      io.out(`forced ${escapeName(name)} to leave\n`);
     }),
 );
 

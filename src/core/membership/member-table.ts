@@ -27,6 +27,9 @@
 // records, and the later starter leaves when it receives one. Reachability alone proves nothing: the previous run of a
 // restarted node stays reachable for longer if one of its neighbors crashes too.
 //
+// Forced leave: on request, a node publishes the departure of a member that is not alive. If the member is running after
+// all, it replaces that record like any other record that it did not publish.
+//
 // Invariant: `unsettled` contains every entry whose state may change without a further packet or link change.
 
 import { epochOf } from '../protocol/epoch.js';
@@ -59,6 +62,11 @@ const SEQUENCE_MARGIN = 2 ** 32;
  * crashed holder stays reachable for up to one more `linkTimeout` for each member on the path that crashes too.
  */
 const SECONDHAND_DETECTION_TIMES = 3;
+/**
+ * A forced departure has the next multiple of this number as its sequence number. It thus also replaces the member's
+ * last records, which may have reached only some nodes.
+ */
+const FORCED_SEQUENCE_STEP = 2 ** 24;
 
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -218,6 +226,16 @@ export class MemberTable implements LinkState, Timer {
     this.finishLeaving();
   }
 
+  /** Publishes the departure of another member, whose record this node may have forgotten. */
+  forceLeave({ name, epoch, address }: Pick<MemberRecord, 'name' | 'epoch' | 'address'>): void {
+    const known = this.store.find(epoch);
+    if (known === undefined) this.makeRoom();
+    const last = known?.record ?? { name, epoch, address, startedAt: 0, sequence: 0, tags: {}, choosesNeighbors: true };
+    const sequence = (Math.floor(last.sequence / FORCED_SEQUENCE_STEP) + 1) * FORCED_SEQUENCE_STEP;
+    const entry = this.accept({ ...last, sequence, neighbors: [], isDraining: undefined, departure: 'left' }, known);
+    this.settle(entry, this.context.now);
+  }
+
   /** Processes records, a summary or an acknowledgment. Packets from nodes without a link are ignored. */
   receive({ id, ack, records, summary }: MemberUpdate, from: Peer): void {
     const sender = this.senders.get(from);
@@ -275,9 +293,13 @@ export class MemberTable implements LinkState, Timer {
   private queueMissedDepartures(sender: RecordSender): void {
     const known = this.store.find(sender.neighbor.epoch);
     const cutOffAt = known === undefined || known.isLive ? this.context.now : known.since;
-    for (const entry of this.store.unreachable)
-      if (entry.record.departure !== undefined && entry.since >= cutOffAt - 2 * this.detectionTime)
-        sender.queue.add(entry);
+    for (const entry of this.store.unreachable) {
+      const { departure, sequence } = entry.record;
+      if (departure === undefined) continue;
+      // A neighbor that has restarted may have stored the address of a member that was forced to leave meanwhile.
+      const isForced = sequence % FORCED_SEQUENCE_STEP === 0 && this.members.listingOf(entry) !== undefined;
+      if (isForced || entry.since >= cutOffAt - 2 * this.detectionTime) sender.queue.add(entry);
+    }
   }
 
   private receiveRecord(record: MemberRecord, sender: RecordSender): void {
@@ -299,7 +321,8 @@ export class MemberTable implements LinkState, Timer {
     else if (entry !== undefined || this.makeRoom()) this.accept(record, entry, sender);
   }
 
-  private accept(record: MemberRecord, known: MemberEntry | undefined, sender: RecordSender): void {
+  /** Stores and floods a new record of another member. `sender` is unset if this node has created the record. */
+  private accept(record: MemberRecord, known: MemberEntry | undefined, sender?: RecordSender): MemberEntry {
     const { now } = this.context;
     const entry = known ?? this.store.add(record, now);
     if (known === undefined) this.scheduleExpiry(now + UNLISTED_EXPIRY_MS);
@@ -307,7 +330,7 @@ export class MemberTable implements LinkState, Timer {
       const before = entry.record;
       if (before.name !== record.name) this.members.forget(entry);
       this.store.replace(entry, record);
-      sender.queue.delete(entry);
+      sender?.queue.delete(entry);
       if (record.departure === undefined && isUpdated(before, record)) this.members.onUpdated(entry);
     }
     if (entry.isStale) {
@@ -315,13 +338,15 @@ export class MemberTable implements LinkState, Timer {
       entry.lostTime = 0;
     }
     entry.isStale = false;
-    entry.source = sender.neighbor.peer;
+    entry.source = sender?.neighbor.peer;
+    if (record.departure !== undefined) this.listener?.onDeparture(record.epoch);
     // A record is forwarded even if it disconnects its member, so that the member can refute a forgery in time.
     if (entry.isLive || record.departure !== undefined) this.flood(entry);
     this.liveRecords = undefined;
     this.unsettled.add(entry);
     this.scheduleBatch();
     if (this.hasLostNameTo(entry)) this.yieldName(record.address);
+    return entry;
   }
 
   /** Returns whether there is room for another record, after evicting an unreachable one if necessary. */

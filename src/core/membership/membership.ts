@@ -1,7 +1,16 @@
 // Cluster membership, as the node and its host use it. The overlay maintains this node's links, and the member table
 // derives the state of every member from the links of all members. link-state.ts defines the boundary between them.
 
-import { type Member, type MemberState, type MemberUpdate, type Tags, validateTags } from '../protocol/member.js';
+import { invalidRequest, PeersterError } from '../protocol/errors.js';
+import {
+  type Member,
+  type MemberState,
+  type MemberUpdate,
+  type RejoinAddress,
+  type Tags,
+  validateTags,
+} from '../protocol/member.js';
+import { findNameError } from '../protocol/node-name.js';
 import type { Connections, Peer } from '../protocol/peer.js';
 import type { MembershipContext } from './link-state.js';
 import { MemberTable } from './member-table.js';
@@ -18,9 +27,6 @@ export interface MembershipOptions {
    */
   readonly isSeed: boolean;
 }
-
-/** Maximum number of member addresses that a node stores for its next run. */
-const MAX_REJOIN_ADDRESSES = 16;
 
 /** One node's view of its cluster. Call the methods that change state as a step of the node, after `advanceTo`. */
 export class Membership {
@@ -81,10 +87,31 @@ export class Membership {
   }
 
   /** Returns the addresses of nearby members, through which the next run of this node can join if its seeds are gone. */
-  listRejoinAddresses(): readonly string[] {
+  listRejoinAddresses(): readonly RejoinAddress[] {
     if (!this.table.self.choosesNeighbors) return [];
     const members = this.table.reachable.filter(({ choosesNeighbors }) => choosesNeighbors);
-    return members.slice(0, MAX_REJOIN_ADDRESSES).map(({ address }) => address);
+    return this.overlay.lost.listForNextRun(members);
+  }
+
+  /**
+   * Announces the departure of a failed member, so that all members stop dialing its address.
+   *
+   * @throws PeersterError with code INVALID_REQUEST if the name is malformed, UNKNOWN_NODE if neither a member nor a lost
+   *   address has the name, or INVALID_STATE if the member is alive or this node is leaving.
+   */
+  forceLeave(name: string): void {
+    const problem = findNameError(name);
+    if (problem !== undefined) throw invalidRequest(`invalid member name: ${problem}`);
+    const refuse = (code: 'INVALID_STATE' | 'UNKNOWN_NODE', reason: string): PeersterError =>
+      new PeersterError(code, `cannot force ${JSON.stringify(name)} to leave: ${reason}`);
+    if (this.isLeaving) throw refuse('INVALID_STATE', 'this node is leaving; use another member');
+    const listed = this.find(name);
+    if (listed?.state === 'alive')
+      throw refuse('INVALID_STATE', 'the member is alive; stop it, or wait until it is reported as failed');
+    const { epoch, address = '' } = listed ?? this.overlay.lost.find(name) ?? {};
+    if (epoch === undefined)
+      throw refuse('UNKNOWN_NODE', 'this node has no member with that name; check the name, or use another member');
+    this.table.forceLeave({ name, epoch, address });
   }
 
   /** Contacts the nodes at these addresses now. `hasReached` reports the outcome. */

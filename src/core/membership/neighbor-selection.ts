@@ -14,11 +14,12 @@ import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { HandshakeFlag, MAX_REFERRALS } from '../protocol/link-packet.js';
-import type { MemberRecord, MemberState } from '../protocol/member.js';
+import type { MemberRecord, MemberState, RejoinAddress } from '../protocol/member.js';
 import type { Random } from '../protocol/random.js';
 import { type Contact, contactAt, type Dial, type Dialer, type DialPlan } from './dialer.js';
 import type { LinkState, MembershipContext } from './link-state.js';
 import type { LinkEnd, MemberLink, MemberLinks } from './links.js';
+import { LostMembers } from './lost-members.js';
 import { minDegreeAfterShedding } from './shedding.js';
 
 /** The latest redirect on the way to a contact. */
@@ -38,8 +39,7 @@ export class NeighborSelection {
   private seeds = new Map<string, Contact>();
   /** The addresses that the user has asked this node to join. `until` is unset after `JOIN_DURATION_MS`. */
   private readonly joins = new Map<string, { readonly contact: Contact; until: number | undefined }>();
-  /** The addresses of failed members and of neighbors that timed out, with the least recently tried first. */
-  private readonly lost = new Map<string, Contact>();
+  readonly lost: LostMembers;
   /** Members that were reachable when a link ended. An isolated node needs them until `lost` has been filled. */
   private readonly standby = new Map<string, Contact>();
   private readonly fixed = new WeakMap<Peer, Contact>();
@@ -59,6 +59,7 @@ export class NeighborSelection {
     private readonly dialer: Dialer,
   ) {
     this.random = context.random.fork('neighbors');
+    this.lost = new LostMembers(context);
   }
 
   setSeeds(addresses: readonly string[]): void {
@@ -67,8 +68,8 @@ export class NeighborSelection {
   }
 
   /** Adds the members that a previous run of this node knew to the lost members. */
-  restore(addresses: readonly string[]): void {
-    for (const address of addresses) this.remember(contactAt(address));
+  restore(addresses: readonly RejoinAddress[]): void {
+    this.lost.restore(addresses);
     this.growAt = this.context.now + SEED_HEAD_START_MS;
   }
 
@@ -151,18 +152,22 @@ export class NeighborSelection {
         setBounded(this.standby, record.address, contactAt(record.address, record.epoch), STANDBY_MEMBERS);
     // The address that the neighbor advertises may be unreachable from this node, unlike the address of the link.
     const record = table.recordOf(epoch);
-    if (end === 'timeout' && record?.choosesNeighbors === true && record.departure === undefined)
-      this.remember(contactAt(table.connections.addressOf(peer), epoch));
+    if (end !== 'timeout' || record?.choosesNeighbors !== true || record.departure !== undefined) return;
+    if (!table.reachable.some((other) => other.name === record.name && other.epoch !== epoch))
+      this.lost.add(contactAt(table.connections.addressOf(peer), epoch), record);
   }
 
-  onMemberChanged({ address, epoch, choosesNeighbors }: MemberRecord, state: MemberState): void {
+  onMemberChanged(record: MemberRecord, state: MemberState): void {
+    const { name, address, epoch, choosesNeighbors } = record;
+    // From now on, only `lost` decides for how long the previous addresses of the name are dialed.
+    for (const contact of this.standby.values())
+      if (this.table.recordOf(contact.epoch ?? '')?.name === name && (state !== 'alive' || contact.epoch !== epoch))
+        this.standby.delete(contact.address);
     if (state === 'alive') {
-      for (const contact of [this.seeds.get(address), this.lost.get(address)])
-        if (contact !== undefined) contact.epoch = epoch;
-    } else if (state === 'left') {
-      for (const contacts of [this.lost, this.standby])
-        for (const contact of contacts.values()) if (contact.epoch === epoch) contacts.delete(contact.address);
-    } else if (choosesNeighbors) this.remember(contactAt(address, epoch));
+      const seed = this.seeds.get(address);
+      if (seed !== undefined) seed.epoch = epoch;
+      this.lost.onAlive(record);
+    } else if (state === 'failed' && choosesNeighbors) this.lost.add(contactAt(address, epoch), record);
   }
 
   /** Starts the handshakes that are due. Returns the time of the next call. */
@@ -209,7 +214,7 @@ export class NeighborSelection {
       const { contact } = join;
       if (join.until !== undefined && this.context.now >= join.until) {
         join.until = undefined;
-        if (!this.isReached(contact)) this.remember(contact);
+        if (!this.isReached(contact)) this.lost.add(contact);
       }
       if (join.until === undefined || this.isReached(contact)) continue;
       if (this.isDue(contact)) this.dial(contact);
@@ -236,15 +241,30 @@ export class NeighborSelection {
     return next;
   }
 
-  /** Dials one unreachable seed or lost member. A node without links dials several seeds, and does so more often. */
+  /** Dials an unreachable seed or lost members. A node without links dials several seeds, and does so more often. */
   private heal(isAlone: boolean): void {
     this.isSeedsTurn = !this.isSeedsTurn;
-    const [first, second] = this.isSeedsTurn || isAlone ? [this.seeds, this.lost] : [this.lost, this.seeds];
-    for (let count = isAlone ? PARALLEL_DIALS : 1; count > 0; count--) {
-      const contact = this.rotate(first) ?? (isAlone ? undefined : this.rotate(second));
+    const hasDialedLost = !isAlone && !this.isSeedsTurn && this.dialLost();
+    for (let count = isAlone ? PARALLEL_DIALS : 1; count > 0 && !hasDialedLost; count--) {
+      const contact = this.rotate(this.seeds);
       if (contact !== undefined) this.dial(contact, { isUrgent: isAlone });
+      else if (!isAlone) this.dialLost();
     }
     this.healAt = this.context.now + (isAlone ? MAX_ISOLATED_INTERVAL_MS : HEAL_INTERVAL_MS);
+  }
+
+  /** Dials the most recently lost address and the most overdue address. Returns whether any address was due. */
+  private dialLost(): boolean {
+    for (let count = 0; count < 2; count++) {
+      const contact = this.nextLost();
+      if (contact === undefined) return count > 0;
+      this.dial(contact, { isUrgent: false });
+    }
+    return true;
+  }
+
+  private nextLost(): Contact | undefined {
+    return this.lost.next((contact) => this.isDue(contact));
   }
 
   /** Makes the next `poll` dial the seeds. */
@@ -308,9 +328,7 @@ export class NeighborSelection {
   /** Dials a member on behalf of a node that has no healthy link. */
   private reconnect(isUrgent: boolean): void {
     const [record] = this.sample(this.listCandidates(), 1);
-    const contact = record
-      ? contactAt(record.address, record.epoch)
-      : (this.rotate(this.standby) ?? this.rotate(this.lost));
+    const contact = record ? contactAt(record.address, record.epoch) : (this.rotate(this.standby) ?? this.nextLost());
     if (contact === undefined) return;
     this.standby.delete(contact.address);
     this.dial(contact, { flags: HandshakeFlag.essential, isUrgent });
@@ -338,12 +356,6 @@ export class NeighborSelection {
   private identify(address: string): Contact {
     const { self, reachable } = this.table;
     return contactAt(address, [self, ...reachable].find((record) => record.address === address)?.epoch);
-  }
-
-  private remember(contact: Contact): void {
-    const { lost } = this;
-    if (lost.size >= LIMITS.lostAddresses && !lost.has(contact.address)) this.context.outbox.onLimit?.('lostAddresses');
-    setBounded(lost, contact.address, contact, LIMITS.lostAddresses);
   }
 
   private isReached({ epoch }: Contact): boolean {

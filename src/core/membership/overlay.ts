@@ -28,11 +28,12 @@ import {
   type LinkPacket,
   SHORT_STAMP_RANGE,
 } from '../protocol/link-packet.js';
-import type { MemberRecord, MemberState } from '../protocol/member.js';
+import type { MemberRecord, MemberState, RejoinAddress } from '../protocol/member.js';
 import type { Timer } from '../protocol/timers.js';
 import { type Dial, Dialer } from './dialer.js';
 import type { LinkState, LinkStateListener, MembershipContext } from './link-state.js';
 import { type LinkEnd, type MemberLink, MemberLinks } from './links.js';
+import type { LostMembers } from './lost-members.js';
 import { NeighborSelection } from './neighbor-selection.js';
 import { findRedundantLink } from './shedding.js';
 import { Stamps } from './stamps.js';
@@ -100,7 +101,7 @@ export class Overlay implements LinkStateListener, Timer {
     if (addresses.length > 0) this.startChoosing();
   }
 
-  rejoin(addresses: readonly string[]): void {
+  rejoin(addresses: readonly RejoinAddress[]): void {
     if (addresses.length === 0) return;
     this.selection.restore(addresses);
     this.isRejoining = true;
@@ -114,6 +115,10 @@ export class Overlay implements LinkStateListener, Timer {
 
   hasReached(address: string): boolean {
     return this.selection.hasReached(address);
+  }
+
+  get lost(): LostMembers {
+    return this.selection.lost;
   }
 
   /** Dials a member, even if both nodes have enough neighbors. The link may be shed like any other. */
@@ -148,6 +153,10 @@ export class Overlay implements LinkStateListener, Timer {
   onMemberChanged(record: MemberRecord, state: MemberState): void {
     this.selection.onMemberChanged(record, state);
     if (state === 'alive') this.isJoined = this.hasJoined;
+  }
+
+  onDeparture(epoch: string): void {
+    this.lost.onDeparted(epoch);
   }
 
   onLeaving(): void {

@@ -90,7 +90,7 @@ export const LIMITS = {
   memberRecords: 4_096,
   /** Maximum number of links that a member lists in its record. Further links are not monitored by other members. */
   memberLinks: 1_024,
-  /** Maximum number of addresses of failed members that a node keeps trying. The oldest attempt is evicted first. */
+  /** Maximum number of addresses of failed members that a node keeps trying. The oldest loss is evicted first. */
   lostAddresses: 256,
   /** Maximum size of a member's tags, in UTF-8 bytes. Each tag counts as its key, its value and two more bytes. */
   tagBytes: 512,

@@ -74,6 +74,15 @@ export interface MemberRecord {
   readonly departure: 'left' | 'name-conflict' | undefined;
 }
 
+/** An address through which the next run of a node can rejoin its cluster. Older logs contain only `address`. */
+export interface RejoinAddress {
+  readonly address: string;
+  readonly name?: string | undefined;
+  readonly epoch?: string | undefined;
+  /** Time at which the member was last reachable, in Unix milliseconds according to this node's clock. */
+  readonly seenAt?: number | undefined;
+}
+
 /** Number of equal ranges into which a summary divides the epochs. Must divide 256. */
 export const SUMMARY_RANGES = 128;
 

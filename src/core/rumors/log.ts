@@ -16,6 +16,7 @@ import { append } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
+import type { RejoinAddress } from '../protocol/member.js';
 import type { Rumor } from '../protocol/packet.js';
 import { type DurableEntry, type EntrySummary, type LogEntry, type LogEntryKind, summarize } from './log-entry.js';
 import { indexKey, LogIndex } from './log-index.js';
@@ -337,7 +338,7 @@ export interface RestoredState {
   /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
   /** The addresses that `Membership.listRejoinAddresses` returned in the previous run. */
-  readonly members?: readonly string[];
+  readonly members?: readonly RejoinAddress[];
   /**
    * This node's next unused ID, if it is recorded outside the log. The log may end at a lower ID, for example if it was
    * restored from an old backup.

@@ -28,3 +28,8 @@ export function updateTags(control: NodeControl, tags: Tags, removeKeys: readonl
   control.command(() => membership.setTags({ ...Object.fromEntries(kept), ...tags }));
   return { ...membership.tags };
 }
+
+/** Retires a failed member. Throws INVALID_STATE, INVALID_REQUEST or UNKNOWN_NODE. */
+export function forceLeave(control: NodeControl, name: string): void {
+  control.command((node) => requireMembership(node).forceLeave(name));
+}

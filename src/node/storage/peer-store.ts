@@ -4,6 +4,7 @@
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer } from '../../core/protocol/context.js';
+import type { RejoinAddress } from '../../core/protocol/member.js';
 import type { RestoredOrigin } from '../../core/rumors/log.js';
 import type { LogStore } from './log/log-store.js';
 import type { StorageHost } from './storage-host.js';
@@ -69,8 +70,9 @@ export class PeerStore {
   }
 
   /** The stored addresses of cluster members. */
-  get members(): readonly string[] {
-    return JSON.parse(this.store.metadata.get(MEMBERS_KEY) ?? '[]') as string[];
+  get members(): readonly RejoinAddress[] {
+    const stored = JSON.parse(this.store.metadata.get(MEMBERS_KEY) ?? '[]') as (RejoinAddress | string)[];
+    return stored.map((each) => (typeof each === 'string' ? { address: each } : each));
   }
 
   /**
@@ -100,9 +102,9 @@ export class PeerStore {
    */
   record(node: Node, names: PeerNames, isLast: boolean): void {
     this.recordPeers(this.listKnownPeers(node, names));
-    // An isolated node keeps the members that it knew last.
-    const members = node.membership?.listRejoinAddresses() ?? [];
-    if (members.length > 0) this.store.setMetadata(MEMBERS_KEY, JSON.stringify([...members].sort()));
+    const members = node.membership?.listRejoinAddresses().toSorted((a, b) => (a.address < b.address ? -1 : 1));
+    if (members !== undefined)
+      this.store.setMetadata(MEMBERS_KEY, members.length === 0 ? undefined : JSON.stringify(members));
     this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.rumors.losses);
     for (const origin of node.rumors.listOriginsBeyondLog())
       if (isLast) this.recordOrigin(origin);

@@ -69,6 +69,7 @@ export function createExternalNodeService(
     watchMembers: noMembership,
     join: noMembership,
     updateTags: noMembership,
+    forceLeave: noMembership,
     searchFiles: (request, call) => search(node, request, call),
     cancelSearch: unsupported(() => 'does not support canceling a search; wait for the search to finish'),
     listRoutes: (request, call) => listRoutes(context, request, call),

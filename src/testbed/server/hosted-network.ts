@@ -440,6 +440,7 @@ const UNREPLAYABLE_METHODS = [
   'removePeer',
   'join',
   'updateTags',
+  'forceLeave',
   'searchFiles',
   'shareFile',
   'downloadFile',

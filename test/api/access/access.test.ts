@@ -278,9 +278,10 @@ test('only the health probes are public', () => {
   ]);
 });
 
-test('only Shutdown and AttachmentService methods require the admin scope', () => {
+test('only ForceLeave, Shutdown and AttachmentService methods require the admin scope', () => {
   const highest = methods.filter((path) => getRequiredScope(path) === 'admin');
   expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual([
+    '/peerster.v1.NodeService/ForceLeave',
     '/peerster.v1.NodeService/Shutdown',
   ]);
   expect(highest).toContain('/peerster.v1alpha.AttachmentService/Attach');

@@ -301,3 +301,21 @@ test('a node recovers messages lost to log damage from its neighbors, including 
   await waitForMessages(bob, 17);
   expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');
 });
+
+test('the stored addresses of members keep their age across restarts, and expire while the node is stopped', async () => {
+  const bob = await startBob({ cluster: 'test' });
+  const address = bob.info.gossipAddress;
+  const startMember = (lostAddressExpiry: number) => start({ cluster: 'test', settings: { lostAddressExpiry } });
+  const listStored = (node: UdpNode) => node.query(({ membership }) => membership?.listRejoinAddresses());
+  const first = await startMember(1_000);
+  await first.join([address], {});
+  await expect.poll(() => listStored(first)).toMatchObject([{ address, name: 'Bob' }]);
+  await close(first);
+  const stoppedAt = Date.now();
+  await close(bob);
+  const second = await startMember(60_000);
+  expect(listStored(second)).toMatchObject([{ address, name: 'Bob' }]);
+  await expect.poll(Date.now, { timeout: 3_000 }).toBeGreaterThan(stoppedAt + 1_100);
+  await close(second);
+  expect(listStored(await startMember(1_000))).toEqual([]);
+});
