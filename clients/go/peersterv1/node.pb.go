@@ -411,7 +411,7 @@ const (
 	MemberChangeReason_MEMBER_CHANGE_REASON_UPDATED MemberChangeReason = 4
 	// The member failed because no path of working links leads to it any more.
 	MemberChangeReason_MEMBER_CHANGE_REASON_UNREACHABLE MemberChangeReason = 5
-	// The member shut down gracefully.
+	// The member shut down gracefully, or ForceLeave retired it.
 	MemberChangeReason_MEMBER_CHANGE_REASON_LEFT MemberChangeReason = 6
 	// The member left because another member with the same name had started earlier.
 	MemberChangeReason_MEMBER_CHANGE_REASON_NAME_CONFLICT MemberChangeReason = 7
@@ -3969,6 +3969,89 @@ func (x *UpdateTagsResponse) GetTags() map[string]string {
 	return nil
 }
 
+// Request message for NodeService.ForceLeave.
+type ForceLeaveRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The name of the failed member.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForceLeaveRequest) Reset() {
+	*x = ForceLeaveRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForceLeaveRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForceLeaveRequest) ProtoMessage() {}
+
+func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForceLeaveRequest.ProtoReflect.Descriptor instead.
+func (*ForceLeaveRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *ForceLeaveRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// Response message for NodeService.ForceLeave.
+type ForceLeaveResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForceLeaveResponse) Reset() {
+	*x = ForceLeaveResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForceLeaveResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForceLeaveResponse) ProtoMessage() {}
+
+func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForceLeaveResponse.ProtoReflect.Descriptor instead.
+func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+}
+
 // Request message for NodeService.SearchFiles.
 type SearchFilesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3988,7 +4071,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4000,7 +4083,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4013,7 +4096,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -4054,7 +4137,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4149,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4162,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -4153,7 +4236,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4165,7 +4248,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4178,7 +4261,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -4207,7 +4290,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4302,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4315,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -4284,7 +4367,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4296,7 +4379,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4309,7 +4392,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -4337,7 +4420,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4349,7 +4432,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4362,7 +4445,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -4381,7 +4464,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4476,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4489,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -4423,7 +4506,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4435,7 +4518,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4448,7 +4531,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -4478,7 +4561,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4490,7 +4573,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4503,7 +4586,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -4529,7 +4612,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4624,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4637,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -4566,7 +4649,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4661,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4674,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 // An entry in a node's routing table.
@@ -4611,7 +4694,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4623,7 +4706,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4636,7 +4719,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Route) GetDestination() string {
@@ -4678,7 +4761,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4773,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4786,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -4778,7 +4861,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4873,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4886,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -4833,7 +4916,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +4928,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +4941,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *NodeFile) GetName() string {
@@ -4910,7 +4993,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +5005,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5018,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -4965,7 +5048,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4977,7 +5060,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4990,7 +5073,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -5023,7 +5106,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5035,7 +5118,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5048,7 +5131,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5089,7 +5172,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5101,7 +5184,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5114,7 +5197,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5187,7 +5270,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5199,7 +5282,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5212,7 +5295,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -5241,7 +5324,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5253,7 +5336,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5266,7 +5349,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -5319,7 +5402,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5331,7 +5414,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5344,7 +5427,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -5379,7 +5462,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5391,7 +5474,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5404,7 +5487,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -5425,7 +5508,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5437,7 +5520,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5450,7 +5533,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -5471,7 +5554,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5483,7 +5566,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5496,7 +5579,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -5515,7 +5598,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5527,7 +5610,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5540,7 +5623,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -5557,7 +5640,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5569,7 +5652,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5582,7 +5665,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -5608,7 +5691,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5620,7 +5703,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5633,7 +5716,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -5645,7 +5728,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +5740,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +5753,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -5684,7 +5767,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5696,7 +5779,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5709,7 +5792,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -5733,7 +5816,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5745,7 +5828,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5758,7 +5841,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -5786,7 +5869,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5798,7 +5881,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5811,7 +5894,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -5832,7 +5915,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +5927,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +5940,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -5884,7 +5967,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5896,7 +5979,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5909,7 +5992,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6028,7 +6111,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6040,7 +6123,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6053,7 +6136,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -6226,7 +6309,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6238,7 +6321,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6251,7 +6334,7 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 // Response message for NodeService.Shutdown.
@@ -6263,7 +6346,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6275,7 +6358,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6288,7 +6371,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -6558,7 +6641,10 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04tags\x18\x01 \x03(\v2).peerster.v1.UpdateTagsResponse.TagsEntryR\x04tags\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"e\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"'\n" +
+	"\x11ForceLeaveRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x14\n" +
+	"\x12ForceLeaveResponse\"e\n" +
 	"\x12SearchFilesRequest\x12\x1a\n" +
 	"\bkeywords\x18\x01 \x03(\tR\bkeywords\x12\x16\n" +
 	"\x06budget\x18\x02 \x01(\x04R\x06budget\x12\x1b\n" +
@@ -6771,7 +6857,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
 	"\x0eEVENT_KIND_GAP\x10\x18\x12\x15\n" +
 	"\x11EVENT_KIND_MEMBER\x10\x19\x12\x1b\n" +
-	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a\"\x04\b\x16\x10\x16*\x11EVENT_KIND_FORKED2\xce\x10\n" +
+	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a\"\x04\b\x16\x10\x16*\x11EVENT_KIND_FORKED2\x9d\x11\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12b\n" +
@@ -6786,7 +6872,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\fWatchMembers\x12 .peerster.v1.WatchMembersRequest\x1a!.peerster.v1.WatchMembersResponse0\x01\x12;\n" +
 	"\x04Join\x12\x18.peerster.v1.JoinRequest\x1a\x19.peerster.v1.JoinResponse\x12M\n" +
 	"\n" +
-	"UpdateTags\x12\x1e.peerster.v1.UpdateTagsRequest\x1a\x1f.peerster.v1.UpdateTagsResponse\x12R\n" +
+	"UpdateTags\x12\x1e.peerster.v1.UpdateTagsRequest\x1a\x1f.peerster.v1.UpdateTagsResponse\x12M\n" +
+	"\n" +
+	"ForceLeave\x12\x1e.peerster.v1.ForceLeaveRequest\x1a\x1f.peerster.v1.ForceLeaveResponse\x12R\n" +
 	"\vSearchFiles\x12\x1f.peerster.v1.SearchFilesRequest\x1a .peerster.v1.SearchFilesResponse0\x01\x12S\n" +
 	"\fCancelSearch\x12 .peerster.v1.CancelSearchRequest\x1a!.peerster.v1.CancelSearchResponse\x12M\n" +
 	"\n" +
@@ -6818,7 +6906,7 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_peerster_v1_node_proto_goTypes = []any{
 	(MessageKind)(0),                  // 0: peerster.v1.MessageKind
 	(GapReason)(0),                    // 1: peerster.v1.GapReason
@@ -6873,127 +6961,129 @@ var file_peerster_v1_node_proto_goTypes = []any{
 	(*JoinResponse)(nil),              // 50: peerster.v1.JoinResponse
 	(*UpdateTagsRequest)(nil),         // 51: peerster.v1.UpdateTagsRequest
 	(*UpdateTagsResponse)(nil),        // 52: peerster.v1.UpdateTagsResponse
-	(*SearchFilesRequest)(nil),        // 53: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),       // 54: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),             // 55: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),               // 56: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),               // 57: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),       // 58: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),      // 59: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),         // 60: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),        // 61: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),      // 62: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),     // 63: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                     // 64: peerster.v1.Route
-	(*ShareFileRequest)(nil),          // 65: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),         // 66: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                  // 67: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),          // 68: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),         // 69: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),       // 70: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),      // 71: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),           // 72: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),          // 73: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),            // 74: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),           // 75: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),          // 76: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),     // 77: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),    // 78: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),         // 79: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),        // 80: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),   // 81: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),  // 82: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),        // 83: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),       // 84: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),        // 85: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 86: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                // 87: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),           // 88: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),          // 89: peerster.v1.ShutdownResponse
-	nil,                               // 90: peerster.v1.MembershipSummary.TagsEntry
-	nil,                               // 91: peerster.v1.Member.TagsEntry
-	nil,                               // 92: peerster.v1.MemberFilter.TagsEntry
-	nil,                               // 93: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                               // 94: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*timestamppb.Timestamp)(nil),     // 95: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 96: google.protobuf.Duration
+	(*ForceLeaveRequest)(nil),         // 53: peerster.v1.ForceLeaveRequest
+	(*ForceLeaveResponse)(nil),        // 54: peerster.v1.ForceLeaveResponse
+	(*SearchFilesRequest)(nil),        // 55: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),       // 56: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),             // 57: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),               // 58: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),               // 59: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),       // 60: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),      // 61: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),         // 62: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),        // 63: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),      // 64: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),     // 65: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                     // 66: peerster.v1.Route
+	(*ShareFileRequest)(nil),          // 67: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),         // 68: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                  // 69: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),          // 70: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),         // 71: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),       // 72: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),      // 73: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),           // 74: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),          // 75: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),            // 76: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),           // 77: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),          // 78: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),     // 79: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),    // 80: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),         // 81: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),        // 82: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),   // 83: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),  // 84: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),        // 85: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),       // 86: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),        // 87: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 88: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                // 89: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),           // 90: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),          // 91: peerster.v1.ShutdownResponse
+	nil,                               // 92: peerster.v1.MembershipSummary.TagsEntry
+	nil,                               // 93: peerster.v1.Member.TagsEntry
+	nil,                               // 94: peerster.v1.MemberFilter.TagsEntry
+	nil,                               // 95: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                               // 96: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*timestamppb.Timestamp)(nil),     // 97: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 98: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	1,   // 0: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
 	0,   // 1: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
 	9,   // 2: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	95,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	97,  // 3: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
 	12,  // 4: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
 	13,  // 5: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
 	18,  // 6: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
 	15,  // 7: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	95,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	97,  // 8: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
 	14,  // 9: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	21,  // 10: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	20,  // 11: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
 	19,  // 12: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	95,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	90,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	96,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	97,  // 13: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	92,  // 14: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	98,  // 15: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
 	2,   // 16: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	96,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	96,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	98,  // 17: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	98,  // 18: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
 	0,   // 19: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
 	26,  // 20: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	96,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	98,  // 21: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
 	10,  // 22: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
 	26,  // 23: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	96,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	98,  // 24: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
 	31,  // 25: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	32,  // 26: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
 	33,  // 27: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
 	10,  // 28: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
 	40,  // 29: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
 	40,  // 30: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	95,  // 31: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	97,  // 31: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
 	3,   // 32: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
 	4,   // 33: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
 	5,   // 34: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
 	6,   // 35: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	95,  // 36: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	91,  // 37: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	97,  // 36: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	93,  // 37: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
 	5,   // 38: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	92,  // 39: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	94,  // 39: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
 	42,  // 40: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	96,  // 41: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	98,  // 41: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
 	41,  // 42: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
 	47,  // 43: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
 	48,  // 44: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
 	41,  // 45: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
 	41,  // 46: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
 	6,   // 47: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	95,  // 48: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	96,  // 49: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	93,  // 50: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	94,  // 51: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	55,  // 52: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	56,  // 53: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	57,  // 54: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	97,  // 48: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	98,  // 49: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	95,  // 50: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	96,  // 51: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	57,  // 52: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	58,  // 53: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	59,  // 54: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
 	7,   // 55: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	64,  // 56: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	67,  // 57: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	67,  // 58: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	72,  // 59: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	73,  // 60: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	67,  // 61: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	74,  // 62: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	66,  // 56: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	69,  // 57: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	69,  // 58: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	74,  // 59: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	75,  // 60: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	69,  // 61: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	76,  // 62: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
 	11,  // 63: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	11,  // 64: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	96,  // 65: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	98,  // 65: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
 	11,  // 66: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	8,   // 67: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
 	31,  // 68: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	87,  // 69: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	89,  // 69: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
 	8,   // 70: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	95,  // 71: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	97,  // 71: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
 	9,   // 72: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
 	11,  // 73: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	56,  // 74: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	58,  // 74: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
 	7,   // 75: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
 	16,  // 76: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
 	22,  // 77: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
@@ -7007,48 +7097,50 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	45,  // 85: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
 	49,  // 86: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
 	51,  // 87: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	53,  // 88: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	58,  // 89: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	60,  // 90: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	62,  // 91: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	65,  // 92: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	68,  // 93: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	70,  // 94: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	75,  // 95: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	77,  // 96: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	79,  // 97: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	81,  // 98: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	83,  // 99: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	85,  // 100: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	88,  // 101: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	17,  // 102: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	23,  // 103: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	25,  // 104: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	28,  // 105: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	30,  // 106: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	35,  // 107: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	37,  // 108: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	39,  // 109: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	44,  // 110: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	46,  // 111: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	50,  // 112: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	52,  // 113: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	54,  // 114: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	59,  // 115: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	61,  // 116: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	63,  // 117: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	66,  // 118: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	69,  // 119: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	71,  // 120: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	76,  // 121: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	78,  // 122: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	80,  // 123: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	82,  // 124: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	84,  // 125: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	86,  // 126: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	89,  // 127: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	102, // [102:128] is the sub-list for method output_type
-	76,  // [76:102] is the sub-list for method input_type
+	53,  // 88: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	55,  // 89: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	60,  // 90: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	62,  // 91: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	64,  // 92: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	67,  // 93: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	70,  // 94: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	72,  // 95: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	77,  // 96: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	79,  // 97: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	81,  // 98: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	83,  // 99: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	85,  // 100: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	87,  // 101: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	90,  // 102: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	17,  // 103: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	23,  // 104: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	25,  // 105: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	28,  // 106: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	30,  // 107: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	35,  // 108: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	37,  // 109: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	39,  // 110: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	44,  // 111: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	46,  // 112: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	50,  // 113: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	52,  // 114: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	54,  // 115: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	56,  // 116: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	61,  // 117: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	63,  // 118: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	65,  // 119: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	68,  // 120: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	71,  // 121: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	73,  // 122: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	78,  // 123: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	80,  // 124: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	82,  // 125: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	84,  // 126: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	86,  // 127: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	88,  // 128: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	91,  // 129: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	103, // [103:130] is the sub-list for method output_type
+	76,  // [76:103] is the sub-list for method input_type
 	76,  // [76:76] is the sub-list for extension type_name
 	76,  // [76:76] is the sub-list for extension extendee
 	0,   // [0:76] is the sub-list for field type_name
@@ -7075,34 +7167,34 @@ func file_peerster_v1_node_proto_init() {
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[45].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[47].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[56].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[58].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[62].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[64].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[77].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[79].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[78].OneofWrappers = []any{}
+	file_peerster_v1_node_proto_msgTypes[80].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   86,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -63,6 +63,7 @@ const (
 	NodeService_WatchMembers_FullMethodName      = "/peerster.v1.NodeService/WatchMembers"
 	NodeService_Join_FullMethodName              = "/peerster.v1.NodeService/Join"
 	NodeService_UpdateTags_FullMethodName        = "/peerster.v1.NodeService/UpdateTags"
+	NodeService_ForceLeave_FullMethodName        = "/peerster.v1.NodeService/ForceLeave"
 	NodeService_SearchFiles_FullMethodName       = "/peerster.v1.NodeService/SearchFiles"
 	NodeService_CancelSearch_FullMethodName      = "/peerster.v1.NodeService/CancelSearch"
 	NodeService_ListRoutes_FullMethodName        = "/peerster.v1.NodeService/ListRoutes"
@@ -266,6 +267,20 @@ type NodeServiceClient interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
 	//     tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
 	UpdateTags(ctx context.Context, in *UpdateTagsRequest, opts ...grpc.CallOption) (*UpdateTagsResponse, error)
+	// Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+	// or a configured peer.
+	//
+	// The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+	// listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+	// example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+	//     `-join` or `-membership`.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+	//   - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+	ForceLeave(ctx context.Context, in *ForceLeaveRequest, opts ...grpc.CallOption) (*ForceLeaveResponse, error)
 	// Searches other nodes for files whose names match the given keywords.
 	//
 	// The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -532,6 +547,16 @@ func (c *nodeServiceClient) UpdateTags(ctx context.Context, in *UpdateTagsReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdateTagsResponse)
 	err := c.cc.Invoke(ctx, NodeService_UpdateTags_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) ForceLeave(ctx context.Context, in *ForceLeaveRequest, opts ...grpc.CallOption) (*ForceLeaveResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForceLeaveResponse)
+	err := c.cc.Invoke(ctx, NodeService_ForceLeave_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -904,6 +929,20 @@ type NodeServiceServer interface {
 	//   - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
 	//     tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
 	UpdateTags(context.Context, *UpdateTagsRequest) (*UpdateTagsResponse, error)
+	// Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+	// or a configured peer.
+	//
+	// The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+	// listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+	// example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+	//
+	// Errors:
+	//
+	//   - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+	//     `-join` or `-membership`.
+	//   - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+	//   - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+	ForceLeave(context.Context, *ForceLeaveRequest) (*ForceLeaveResponse, error)
 	// Searches other nodes for files whose names match the given keywords.
 	//
 	// The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -1073,6 +1112,9 @@ func (UnimplementedNodeServiceServer) Join(context.Context, *JoinRequest) (*Join
 }
 func (UnimplementedNodeServiceServer) UpdateTags(context.Context, *UpdateTagsRequest) (*UpdateTagsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method UpdateTags not implemented")
+}
+func (UnimplementedNodeServiceServer) ForceLeave(context.Context, *ForceLeaveRequest) (*ForceLeaveResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ForceLeave not implemented")
 }
 func (UnimplementedNodeServiceServer) SearchFiles(*SearchFilesRequest, grpc.ServerStreamingServer[SearchFilesResponse]) error {
 	return status.Errorf(codes.Unimplemented, "method SearchFiles not implemented")
@@ -1339,6 +1381,24 @@ func _NodeService_UpdateTags_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NodeService_ForceLeave_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForceLeaveRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).ForceLeave(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_ForceLeave_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).ForceLeave(ctx, req.(*ForceLeaveRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _NodeService_SearchFiles_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(SearchFilesRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -1598,6 +1658,10 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdateTags",
 			Handler:    _NodeService_UpdateTags_Handler,
+		},
+		{
+			MethodName: "ForceLeave",
+			Handler:    _NodeService_ForceLeave_Handler,
 		},
 		{
 			MethodName: "CancelSearch",

@@ -361,7 +361,7 @@ export enum MemberChangeReason {
   MEMBER_CHANGE_REASON_UPDATED = 4,
   /** MEMBER_CHANGE_REASON_UNREACHABLE - The member failed because no path of working links leads to it any more. */
   MEMBER_CHANGE_REASON_UNREACHABLE = 5,
-  /** MEMBER_CHANGE_REASON_LEFT - The member shut down gracefully. */
+  /** MEMBER_CHANGE_REASON_LEFT - The member shut down gracefully, or ForceLeave retired it. */
   MEMBER_CHANGE_REASON_LEFT = 6,
   /** MEMBER_CHANGE_REASON_NAME_CONFLICT - The member left because another member with the same name had started earlier. */
   MEMBER_CHANGE_REASON_NAME_CONFLICT = 7,
@@ -1485,6 +1485,16 @@ export interface UpdateTagsResponse {
 export interface UpdateTagsResponse_TagsEntry {
   key: string;
   value: string;
+}
+
+/** Request message for NodeService.ForceLeave. */
+export interface ForceLeaveRequest {
+  /** Required. The name of the failed member. */
+  name: string;
+}
+
+/** Response message for NodeService.ForceLeave. */
+export interface ForceLeaveResponse {
 }
 
 /** Request message for NodeService.SearchFiles. */
@@ -7920,6 +7930,125 @@ export const UpdateTagsResponse_TagsEntry: MessageFns<UpdateTagsResponse_TagsEnt
   },
 };
 
+function createBaseForceLeaveRequest(): ForceLeaveRequest {
+  return { name: "" };
+}
+
+export const ForceLeaveRequest: MessageFns<ForceLeaveRequest> = {
+  encode(message: ForceLeaveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForceLeaveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForceLeaveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ForceLeaveRequest {
+    return { name: isSet(object.name) ? globalThis.String(object.name) : "" };
+  },
+
+  toJSON(message: ForceLeaveRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ForceLeaveRequest>): ForceLeaveRequest {
+    return ForceLeaveRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ForceLeaveRequest>): ForceLeaveRequest {
+    const message = createBaseForceLeaveRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseForceLeaveResponse(): ForceLeaveResponse {
+  return {};
+}
+
+export const ForceLeaveResponse: MessageFns<ForceLeaveResponse> = {
+  encode(_: ForceLeaveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForceLeaveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForceLeaveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(_: any): ForceLeaveResponse {
+    return {};
+  },
+
+  toJSON(_: ForceLeaveResponse): unknown {
+    const obj: any = {};
+    return obj;
+  },
+
+  create(base?: DeepPartial<ForceLeaveResponse>): ForceLeaveResponse {
+    return ForceLeaveResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ForceLeaveResponse>): ForceLeaveResponse {
+    const message = createBaseForceLeaveResponse();
+    return message;
+  },
+};
+
 function createBaseSearchFilesRequest(): SearchFilesRequest {
   return { keywords: [], budget: 0n, searchId: 0 };
 }
@@ -11846,6 +11975,29 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
+     * Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+     * or a configured peer.
+     *
+     * The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+     * listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+     * example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+     *   `-join` or `-membership`.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+     * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+     */
+    forceLeave: {
+      name: "ForceLeave",
+      requestType: ForceLeaveRequest as typeof ForceLeaveRequest,
+      requestStream: false,
+      responseType: ForceLeaveResponse as typeof ForceLeaveResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
      * Searches other nodes for files whose names match the given keywords.
      *
      * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -12320,6 +12472,25 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<UpdateTagsResponse>>;
   /**
+   * Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+   * or a configured peer.
+   *
+   * The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+   * listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+   * example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+   *   `-join` or `-membership`.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+   * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+   */
+  forceLeave(
+    request: ForceLeaveRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<ForceLeaveResponse>>;
+  /**
    * Searches other nodes for files whose names match the given keywords.
    *
    * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -12730,6 +12901,25 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<UpdateTagsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<UpdateTagsResponse>;
+  /**
+   * Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+   * or a configured peer.
+   *
+   * The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+   * listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+   * example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+   *   `-join` or `-membership`.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+   * - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+   */
+  forceLeave(
+    request: DeepPartial<ForceLeaveRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<ForceLeaveResponse>;
   /**
    * Searches other nodes for files whose names match the given keywords.
    *

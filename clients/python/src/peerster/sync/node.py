@@ -552,6 +552,20 @@ class Node:
         request = pb.UpdateTagsRequest(tags=tags, remove_keys=[remove] if isinstance(remove, str) else remove)
         return dict((self._call(self._rpc.UpdateTags, request)).tags)
 
+    def force_leave(self, name: str) -> None:
+        """Retires a failed member: all members report it as left and stop dialing its address.
+
+        A member that is in fact running becomes alive again when it reconnects. Requires the admin scope.
+
+        Args:
+            name: Name of the failed member.
+
+        Raises:
+            PeersterError: INVALID_STATE if the member is alive or the node runs without membership; UNKNOWN_NODE if
+                the node has no member with that name; INVALID_REQUEST if the name is malformed.
+        """
+        self._call(self._rpc.ForceLeave, pb.ForceLeaveRequest(name=name))
+
     def routes(self) -> list[models.Route]:
         """Returns the routing table. The node learns routes from incoming packets and from route discovery."""
         responses = pages(self._rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata)

@@ -243,7 +243,7 @@ class _MemberChangeReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrap
     MEMBER_CHANGE_REASON_UNREACHABLE: _MemberChangeReason.ValueType  # 5
     """The member failed because no path of working links leads to it any more."""
     MEMBER_CHANGE_REASON_LEFT: _MemberChangeReason.ValueType  # 6
-    """The member shut down gracefully."""
+    """The member shut down gracefully, or ForceLeave retired it."""
     MEMBER_CHANGE_REASON_NAME_CONFLICT: _MemberChangeReason.ValueType  # 7
     """The member left because another member with the same name had started earlier."""
     MEMBER_CHANGE_REASON_FORGOTTEN: _MemberChangeReason.ValueType  # 8
@@ -265,7 +265,7 @@ MEMBER_CHANGE_REASON_UPDATED: MemberChangeReason.ValueType  # 4
 MEMBER_CHANGE_REASON_UNREACHABLE: MemberChangeReason.ValueType  # 5
 """The member failed because no path of working links leads to it any more."""
 MEMBER_CHANGE_REASON_LEFT: MemberChangeReason.ValueType  # 6
-"""The member shut down gracefully."""
+"""The member shut down gracefully, or ForceLeave retired it."""
 MEMBER_CHANGE_REASON_NAME_CONFLICT: MemberChangeReason.ValueType  # 7
 """The member left because another member with the same name had started earlier."""
 MEMBER_CHANGE_REASON_FORGOTTEN: MemberChangeReason.ValueType  # 8
@@ -2064,6 +2064,36 @@ class UpdateTagsResponse(google.protobuf.message.Message):
     def ClearField(self, field_name: typing.Literal["tags", b"tags"]) -> None: ...
 
 global___UpdateTagsResponse = UpdateTagsResponse
+
+@typing.final
+class ForceLeaveRequest(google.protobuf.message.Message):
+    """Request message for NodeService.ForceLeave."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: builtins.int
+    name: builtins.str
+    """Required. The name of the failed member."""
+    def __init__(
+        self,
+        *,
+        name: builtins.str = ...,
+    ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["name", b"name"]) -> None: ...
+
+global___ForceLeaveRequest = ForceLeaveRequest
+
+@typing.final
+class ForceLeaveResponse(google.protobuf.message.Message):
+    """Response message for NodeService.ForceLeave."""
+
+    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+
+global___ForceLeaveResponse = ForceLeaveResponse
 
 @typing.final
 class SearchFilesRequest(google.protobuf.message.Message):

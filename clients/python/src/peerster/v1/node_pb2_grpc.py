@@ -96,6 +96,11 @@ class NodeServiceStub(object):
                 request_serializer=peerster_dot_v1_dot_node__pb2.UpdateTagsRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.UpdateTagsResponse.FromString,
                 _registered_method=True)
+        self.ForceLeave = channel.unary_unary(
+                '/peerster.v1.NodeService/ForceLeave',
+                request_serializer=peerster_dot_v1_dot_node__pb2.ForceLeaveRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.ForceLeaveResponse.FromString,
+                _registered_method=True)
         self.SearchFiles = channel.unary_stream(
                 '/peerster.v1.NodeService/SearchFiles',
                 request_serializer=peerster_dot_v1_dot_node__pb2.SearchFilesRequest.SerializeToString,
@@ -413,6 +418,25 @@ class NodeServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ForceLeave(self, request, context):
+        """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+        or a configured peer.
+
+        The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+        listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+        example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+        `-join` or `-membership`.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+        - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def SearchFiles(self, request, context):
         """Searches other nodes for files whose names match the given keywords.
 
@@ -669,6 +693,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.UpdateTags,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.UpdateTagsRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.UpdateTagsResponse.SerializeToString,
+            ),
+            'ForceLeave': grpc.unary_unary_rpc_method_handler(
+                    servicer.ForceLeave,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.ForceLeaveRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.ForceLeaveResponse.SerializeToString,
             ),
             'SearchFiles': grpc.unary_stream_rpc_method_handler(
                     servicer.SearchFiles,
@@ -1067,6 +1096,33 @@ class NodeService(object):
             '/peerster.v1.NodeService/UpdateTags',
             peerster_dot_v1_dot_node__pb2.UpdateTagsRequest.SerializeToString,
             peerster_dot_v1_dot_node__pb2.UpdateTagsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ForceLeave(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/ForceLeave',
+            peerster_dot_v1_dot_node__pb2.ForceLeaveRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.ForceLeaveResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -292,6 +292,25 @@ class NodeServiceStub:
       tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
     """
 
+    ForceLeave: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.ForceLeaveRequest,
+        peerster.v1.node_pb2.ForceLeaveResponse,
+    ]
+    """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+    or a configured peer.
+
+    The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+    listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+    example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+      `-join` or `-membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+    - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
+    """
+
     SearchFiles: grpc.UnaryStreamMultiCallable[
         peerster.v1.node_pb2.SearchFilesRequest,
         peerster.v1.node_pb2.SearchFilesResponse,
@@ -725,6 +744,25 @@ class NodeServiceAsyncStub:
     - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
     - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
       tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+    """
+
+    ForceLeave: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.ForceLeaveRequest,
+        peerster.v1.node_pb2.ForceLeaveResponse,
+    ]
+    """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+    or a configured peer.
+
+    The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+    listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+    example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+
+    Errors:
+
+    - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+      `-join` or `-membership`.
+    - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+    - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
     """
 
     SearchFiles: grpc.aio.UnaryStreamMultiCallable[
@@ -1184,6 +1222,27 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (INVALID_STATE): The node was started without `-join` or `-membership`.
         - INVALID_ARGUMENT (INVALID_REQUEST): A tag is malformed, a key is in both `tags` and `remove_keys`, or the node's
           tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
+        """
+
+    @abc.abstractmethod
+    def ForceLeave(
+        self,
+        request: peerster.v1.node_pb2.ForceLeaveRequest,
+        context: _ServicerContext,
+    ) -> typing.Union[peerster.v1.node_pb2.ForceLeaveResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ForceLeaveResponse]]:
+        """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
+        or a configured peer.
+
+        The call does not wait for the other members, and it is safe to repeat. It also works for a member that is no longer
+        listed, as long as this node still dials its address. The call is not a ban. A member that is in fact running, for
+        example behind a partition, becomes alive again when it reconnects. Requires the `admin` scope.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The member is alive, this node is leaving, or this node was started without
+          `-join` or `-membership`.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The name is empty or malformed.
+        - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
         """
 
     @abc.abstractmethod
