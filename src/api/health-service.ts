@@ -13,7 +13,8 @@ import type { ServiceHandlers } from './rpc-method.js';
  * the server as a whole, whose service name is the empty string.
  *
  * The status is SERVING until `shutdownSignal` is aborted. If `node` is given, the status is NOT_SERVING until the node
- * is ready to assign rumor IDs and has joined its cluster, and while the node is draining.
+ * is ready to assign rumor IDs and has caught up with its cluster, and while the node is draining. The standard
+ * response has no field for the reason, so Check sends it in the `not-serving-reason` trailer.
  */
 export function createHealthService(
   services: readonly string[],
@@ -21,14 +22,17 @@ export function createHealthService(
   node?: Pick<NodeControl, 'query' | 'until'>,
 ): ServiceHandlers<typeof HealthDefinition> {
   const names = ['', ...services];
-  const isReady = (): boolean => node?.query(findReadinessProblem) === undefined;
+  const findProblem = (): string | undefined =>
+    shutdownSignal.aborted ? 'the server is shutting down' : node?.query(findReadinessProblem);
   const statusOf = (service: string): ServingStatus => {
     if (!names.includes(service)) return ServingStatus.SERVICE_UNKNOWN;
-    return shutdownSignal.aborted || !isReady() ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
+    return findProblem() === undefined ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
   };
   return {
-    check: async ({ service }) => {
+    check: async ({ service }, { trailer }) => {
       if (!names.includes(service)) throw new ServerError(Status.NOT_FOUND, `unknown service "${service}"`);
+      const problem = findProblem();
+      if (problem !== undefined) trailer.set('not-serving-reason', problem);
       return { status: statusOf(service) };
     },
     async *watch({ service }, { signal }) {

@@ -24,6 +24,7 @@ import { CourseMode } from './modes/course-mode.js';
 import { Broadcast } from './node/broadcast.js';
 import { Drain, type DrainReport } from './node/drain.js';
 import { type NodeOptions, NodeRuntime } from './node/runtime.js';
+import { StartupCheck, type StartupWait } from './node/startup-check.js';
 import { challengeIfUnvalidated } from './node/status-responder.js';
 import { UnicastServices } from './node/unicast-services.js';
 import type { Neighbor } from './peers/neighbor.js';
@@ -78,6 +79,8 @@ export class Node {
   declare readonly membership: Membership | undefined;
   /** The handover before a graceful stop. A node that has not started to stop does not have the field. */
   declare private handover: Drain | undefined;
+  /** A node whose host has not called `checkStartup` does not have the field. */
+  declare private startupCheck: StartupCheck | undefined;
 
   constructor(options: NodeOptions) {
     const { cluster, simple, storage, strategy = BUILT_IN_STRATEGIES.mongering } = options;
@@ -164,6 +167,7 @@ export class Node {
     if (isStatusPacket(packet)) {
       broadcast.receiveStatus(packet, from);
       this.handover?.onStatus(packet, from);
+      if (packet.kind === 'status') this.startupCheck?.onStatus(packet, from);
       return this.routeDiscovery?.onStatus(from);
     }
     switch (packet.kind) {
@@ -277,6 +281,22 @@ export class Node {
     if (this.simpleMode === undefined) this.broadcast.publish(contents, request);
     else for (const content of contents) this.simpleMode.publish(content);
     return position;
+  }
+
+  /**
+   * Starts checking whether this member has joined its cluster and has caught up. `startupWait` reports the result.
+   *
+   * @param areSeedsKnown Returns whether the host has resolved the addresses of all seeds.
+   */
+  checkStartup(areSeedsKnown: () => boolean): void {
+    if (this.membership !== undefined)
+      this.startupCheck ??= new StartupCheck(this.parts, this.membership, this.broadcast.join, areSeedsKnown);
+  }
+
+  /** The condition that a starting member is waiting for. Without `checkStartup`, a member waits only for a seed. */
+  get startupWait(): StartupWait | undefined {
+    if (this.startupCheck !== undefined) return this.startupCheck.wait;
+    return this.membership?.hasJoined === false ? { kind: 'seed' } : undefined;
   }
 
   /** Throws CLOSED if the node is draining. */

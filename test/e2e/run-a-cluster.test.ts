@@ -64,7 +64,7 @@ test('a node whose seeds do not resolve is not ready until Join reaches a member
   await expect(node.join(['127.0.0.1:9'], { timeout: 50 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
   await expect(node.join([plain.info.gossipAddress])).rejects.toThrow('runs without membership');
   expect(await node.join([seed.info.gossipAddress])).toEqual([seed.info.gossipAddress]);
-  expect(node.query(findReadinessProblem)).toBeUndefined();
+  await expect.poll(() => node.query(findReadinessProblem), POLL).toBeUndefined();
 });
 
 test('a node with a data directory rejoins at a new address after its seed is gone', { timeout: 30_000 }, async () => {

@@ -22,7 +22,7 @@ export interface MembershipOptions {
   readonly seeds: readonly string[];
   readonly tags: Tags;
   /**
-   * Whether this node is one of the seeds or was started without any, and is therefore ready without reaching a seed.
+   * Whether this node is one of the seeds or was started without any, and has therefore joined without reaching a seed.
    * An empty `seeds` does not imply this, because the host names of the seeds may not resolve yet.
    */
   readonly isSeed: boolean;
@@ -33,12 +33,14 @@ export class Membership {
   private readonly table: MemberTable;
   /** This node's links. Only the node itself should use this field. */
   readonly overlay: Overlay;
+  private seeds: readonly string[];
 
   /** @throws PeersterError with code INVALID_REQUEST if the tags are invalid. */
   constructor(context: MembershipContext, connections: Connections, options: MembershipOptions, host: OverlayHost) {
     this.table = new MemberTable(context, connections, validateTags(options.tags));
     this.overlay = new Overlay(context, this.table, host);
     this.table.listener = this.overlay;
+    this.seeds = options.seeds;
     this.overlay.setSeeds(options.seeds, options.isSeed);
   }
 
@@ -83,6 +85,7 @@ export class Membership {
 
   /** Replaces the seeds, for example because their host names resolve to new addresses. */
   setSeeds(addresses: readonly string[], isSeed: boolean): void {
+    this.seeds = addresses;
     this.overlay.setSeeds(addresses, isSeed);
   }
 
@@ -124,12 +127,17 @@ export class Membership {
     return this.overlay.hasReached(address);
   }
 
+  /** Whether every seed belongs to this node's part of the cluster. */
+  get hasReachedAllSeeds(): boolean {
+    return this.seeds.every((address) => this.hasReached(address));
+  }
+
   /** Whether the node has reached a seed, is a seed itself, or has rejoined the members of its previous run. */
   get hasJoined(): boolean {
     return this.overlay.hasJoined;
   }
 
-  /** Whether the node is still trying to reach its cluster. A seed that has other seeds tries although it is ready. */
+  /** Whether the node is still trying to reach its cluster. A seed that has other seeds tries although it has joined. */
   get isJoining(): boolean {
     return !this.hasJoined || this.overlay.isAwaitingFirstLink;
   }

@@ -4,8 +4,19 @@ import type { Node } from '../../core/node.js';
  * Returns the reason why a node should not receive client traffic yet, or undefined if the node is ready. The health
  * service, the readiness probe and the `peerster_ready` metric all use this definition.
  */
-export function findReadinessProblem({ isDraining, isSettled, membership }: Node): string | undefined {
+export function findReadinessProblem({ isDraining, isSettled, startupWait }: Node): string | undefined {
   if (isDraining) return 'the node is stopping';
   if (!isSettled) return 'the node cannot publish until a peer reports which rumor IDs the node has already used';
-  return membership?.hasJoined === false ? 'the node has not reached a seed yet' : undefined;
+  switch (startupWait?.kind) {
+    case undefined:
+      return undefined;
+    case 'seed':
+      return 'the node has not reached a seed other than itself yet';
+    case 'neighbors':
+      return 'the node is still connecting to other members';
+    case 'vector':
+      return 'the node is waiting for its neighbors to report which messages they have';
+    case 'history':
+      return `the node is fetching the history of its cluster (missing rumors: ${startupWait.missingCount})`;
+  }
 }

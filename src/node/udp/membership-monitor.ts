@@ -1,11 +1,12 @@
 // Connects the membership protocol of a real node to its surroundings: passes on changes to the seeds in DNS, logs
-// member changes, explains why a node has not joined yet, and stops a node whose name is in use.
+// member changes, explains why a node is not ready yet, and stops a node whose name is in use.
 
 import type { Node } from '../../core/node.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import { escapeName } from '../../text/escape-name.js';
 import type { NodeControl } from '../control/node-control.js';
 import { joinRefusedError } from '../control/node-control-base.js';
+import { findReadinessProblem } from '../control/readiness.js';
 import { LogThrottle } from '../logging/log-throttle.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import { MemberLogger } from '../logging/member-logger.js';
@@ -35,14 +36,14 @@ interface MembershipMonitorOptions {
 export function monitorMembership(options: MembershipMonitorOptions): void {
   const { control, seeds, resolve, step } = options;
   logEvents(options);
-  if (seeds.names.length === 0) return;
+  step((node) => node.checkStartup(() => seeds.isComplete));
+  warnUntilReady(options);
   seeds.watch({
     resolve,
     isAlone: () => control.query(({ neighbors }) => neighbors.length === 0),
     onChange: () => step(({ membership }) => membership?.setSeeds(seeds.addresses, seeds.includesSelf)),
     signal: control.closing,
   });
-  warnUntilJoined(options);
 }
 
 function logEvents({ control, fail, report }: MembershipMonitorOptions): void {
@@ -58,12 +59,15 @@ function logEvents({ control, fail, report }: MembershipMonitorOptions): void {
   });
 }
 
-/** Warns once a minute while the node has not reached a seed. */
-function warnUntilJoined({ control, seeds, bound, report }: MembershipMonitorOptions): void {
-  const throttle = new LogThrottle(1, () => control.clock.now());
+/** Warns once a minute until the node has joined its cluster and has caught up. */
+function warnUntilReady({ control, seeds, bound, report }: MembershipMonitorOptions): void {
+  const throttle = new LogThrottle(2, () => control.clock.now());
   const timer = setInterval(() => {
-    if (control.query(({ membership }) => membership?.hasJoined)) return clearInterval(timer);
-    if (throttle.allows(''))
+    const wait = control.query(({ startupWait, isDraining }) => (isDraining ? undefined : startupWait));
+    if (wait === undefined) return clearInterval(timer);
+    if (wait.kind === 'neighbors' || !throttle.allows(wait.kind)) return;
+    if (wait.kind !== 'seed') report('warn', `not ready: ${control.query(findReadinessProblem)}`, {});
+    else if (seeds.names.length > 0)
       report('warn', `not ready: no seed has accepted this node yet; ${adviseOnSeeds(seeds, bound)}`, {
         seeds: seeds.names.join(','),
       });
@@ -72,7 +76,7 @@ function warnUntilJoined({ control, seeds, bound, report }: MembershipMonitorOpt
 }
 
 function adviseOnSeeds({ peers }: SeedList, bound: Address): string {
-  if (peers.length === 0) return 'the host names in -join do not resolve';
+  if (peers.length === 0) return 'the host names in -join do not resolve to another node';
   if (isLoopback(bound.host) && !peers.some(({ host }) => isLoopback(host)))
     return `this node listens on a loopback address, which cannot reach other machines; start it with -gossipAddr=0.0.0.0:${bound.port}`;
   return "check that a seed is running, that firewalls allow UDP in both directions, and that the seed has the same -cluster and -cluster-key (the seed's log reports a mismatch)";

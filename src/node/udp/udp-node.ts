@@ -113,9 +113,9 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.configuredPeers = this.makeConfiguredPeers();
     for (const { address, resolved } of parts.startupPeers) this.configuredPeers.track(address, resolved);
     parts.storage?.attach(this.makeStorageHost());
-    if (parts.membership !== undefined) this.startMembershipMonitor();
     parts.keyFile?.watch((keys) => this.setClusterKeys(keys), this.closing);
     this.path = this.listen();
+    if (parts.membership !== undefined) this.startMembershipMonitor();
     this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
   }
 

@@ -37,6 +37,8 @@ interface SeedEntry {
   peers: readonly UdpPeer[];
   /** The error message of the last lookup, or undefined if the lookup succeeded. */
   problem: string | undefined;
+  /** Number of successful lookups. */
+  lookupCount: number;
 }
 
 /** The addresses and host names that were passed to -join. */
@@ -48,7 +50,7 @@ export class SeedList {
     private readonly report: DiagnosticReporter,
   ) {
     this.entries = startup.map(({ address, resolved }) => {
-      const entry = { address, peers: [], problem: undefined };
+      const entry = { address, peers: [], problem: undefined, lookupCount: 0 };
       this.update(entry, resolved);
       return entry;
     });
@@ -71,6 +73,14 @@ export class SeedList {
 
   get includesSelf(): boolean {
     return this.entries.some(({ peers }) => peers.some(({ isSelf }) => isSelf));
+  }
+
+  /**
+   * Whether the addresses of all seeds are known. A host name must have resolved twice, because the first result may
+   * list only this node if DNS is still being updated.
+   */
+  get isComplete(): boolean {
+    return this.entries.every(({ address, lookupCount }) => lookupCount >= (address.family === 0 ? 2 : 1));
   }
 
   /** Resolves the host names periodically until the signal is aborted. A slow name does not delay the other names. */
@@ -105,6 +115,7 @@ export class SeedList {
     // DNS servers rotate the order of their records.
     const [before, after] = [entry.peers, resolved].map((peers) => peers.map(formatAddress).sort().join(','));
     entry.peers = resolved;
+    entry.lookupCount++;
     if (entry.address.family === 0 && (before !== after || previousProblem !== undefined))
       this.report('info', 'resolved a seed', { seed, addresses: resolved.length });
     return before !== after;

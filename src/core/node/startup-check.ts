@@ -1,0 +1,176 @@
+// Decides when a member that has just started can take the place of another member, so that an orchestrator may stop
+// the next node of a rolling update.
+//
+// The check passes when the node is the only seed, or when it has joined another member and has the rumors that its
+// neighbors had when it first read their version vectors. Later rumors do not count, so continuous publishing cannot
+// keep the check from passing. Rumors that the node declines or skips count as fetched.
+//
+// Invariant: a check that has passed never fails again. Otherwise, the failure of other members would take the
+// remaining members out of service.
+
+import type { NodeComponents } from '../delivery/components.js';
+import { STALL_TIMEOUT_MS } from '../delivery/stall-detector.js';
+import { solicitStatus } from '../delivery/statuses.js';
+import type { Membership } from '../membership/membership.js';
+import { LIMITS } from '../protocol/limits.js';
+import { Capability, historyPacket, type Status } from '../protocol/packet.js';
+import type { Peer } from '../protocol/peer.js';
+import type { Timer } from '../protocol/timers.js';
+import type { Join } from './join.js';
+
+/** The condition that a starting member is waiting for. */
+export type StartupWait =
+  | { readonly kind: 'seed' | 'neighbors' | 'vector' }
+  | { readonly kind: 'history'; readonly missingCount: number };
+
+/** The history of one neighbor that this node has yet to fetch. Times are monotonic milliseconds. */
+interface Source {
+  /** The neighbor's next ID for each origin on which it was ahead. */
+  readonly targets: Map<string, number>;
+  /** The last origin name that the pages of the version vector have covered, or undefined after the last page. */
+  after: string | undefined;
+  /** Whether the whole vector has been read once. Later pages can only lower the targets. */
+  isListed: boolean;
+  missingCount: number;
+  progressedAt: number;
+  requestedAt: number;
+}
+
+/** The check that a member has joined its cluster and has caught up. */
+export class StartupCheck implements Timer {
+  /** The reason why the check has not passed yet, or undefined if it has passed. */
+  wait: StartupWait | undefined = { kind: 'seed' };
+  private readonly sources = new Map<Peer, Source>();
+  /** Time at which the check started, or at which the node last went from no links to some links or back. */
+  private changedAt: number;
+
+  /** @param areSeedsKnown Returns whether the host has resolved the addresses of all seeds. */
+  constructor(
+    private readonly parts: NodeComponents,
+    private readonly membership: Membership,
+    private readonly join: Join | undefined,
+    private readonly areSeedsKnown: () => boolean,
+  ) {
+    this.changedAt = parts.context.now;
+    this.fire(this.changedAt);
+  }
+
+  fire(now: number): void {
+    this.updateSources(now);
+    this.wait = this.findWait(now);
+    if (this.wait === undefined) this.sources.clear();
+    else this.parts.context.timers.arm(this, now + CHECK_INTERVAL_MS);
+  }
+
+  /** Reads a Status if it is the next page of a neighbor's version vector. */
+  onStatus({ want, scope }: Status, from: Peer): void {
+    const source = this.sources.get(from);
+    if (source?.after === undefined || scope.kind === 'listed') return;
+    const { after, targets } = source;
+    const upTo = scope.kind === 'range' ? scope.upTo : undefined;
+    if (scope.kind === 'range' && (scope.after > after || (upTo !== undefined && upTo <= after))) return;
+    const { context, rumors } = this.parts;
+    if (source.isListed) {
+      const nextIds = new Map(want.map(({ identifier, nextId }) => [identifier, nextId]));
+      for (const [origin, target] of targets)
+        if (origin > after && (upTo === undefined || origin <= upTo))
+          targets.set(origin, Math.min(target, nextIds.get(origin) ?? 1));
+    } else {
+      for (const { identifier, nextId } of want)
+        if (targets.size < rumors.limits.origins && this.countMissing(identifier, nextId, from) > 0)
+          targets.set(identifier, nextId);
+      source.progressedAt = context.now;
+    }
+    source.after = upTo;
+    if (upTo === undefined) source.isListed = true;
+    else this.requestPage(source, upTo, from);
+  }
+
+  private findWait(now: number): StartupWait | undefined {
+    const { membership } = this;
+    const { peers, settings } = this.parts;
+    if (!membership.hasJoined) return { kind: 'seed' };
+    const isEarly = now - this.changedAt < NEIGHBOR_WAIT_MS;
+    if (this.sources.size === 0) {
+      // Without a link, the only seeds that count as reached are this node's own addresses.
+      if (!membership.hasReachedAllSeeds || !this.areSeedsKnown()) return { kind: 'seed' };
+      const expectsLinks = membership.overlay.isAwaitingFirstLink || peers.count > 0;
+      return expectsLinks && isEarly ? { kind: 'neighbors' } : undefined;
+    }
+    // The first neighbor may have just started too, and have no history.
+    const wantedLinks = Math.min(settings.minNeighbors, membership.overlay.listLinkCandidates().length);
+    const isConnected =
+      membership.hasReachedAllSeeds && membership.overlay.knowsAllMembers && this.sources.size >= wantedLinks;
+    const pending = [...this.sources.values()].filter(({ isListed, targets }) => !isListed || targets.size > 0);
+    // A broken neighbor is ignored if the node has caught up with another neighbor.
+    const areAllStalled = pending.every(({ progressedAt }) => now - progressedAt >= STALL_TIMEOUT_MS);
+    if (areAllStalled && pending.length < this.sources.size)
+      return isEarly && !isConnected ? { kind: 'neighbors' } : undefined;
+    const missingCount = Math.max(...pending.map((source) => source.missingCount));
+    return missingCount > 0 ? { kind: 'history', missingCount } : { kind: 'vector' };
+  }
+
+  /** Keeps one source for each link, records the progress of each source, and requests the missing pages. */
+  private updateSources(now: number): void {
+    const { peers } = this.parts;
+    const wasAlone = this.sources.size === 0;
+    for (const peer of this.sources.keys()) if (!peers.isLinked(peer)) this.sources.delete(peer);
+    for (const { peer } of peers.neighbors) {
+      if (!peers.isLinked(peer)) continue;
+      const source = this.sources.get(peer) ?? createSource(now);
+      this.sources.set(peer, source);
+      this.recordProgress(source, peer, now);
+      // The neighbor may have removed an origin since it listed the origin.
+      if (source.targets.size > 0 && now - Math.max(source.progressedAt, source.requestedAt) >= REREAD_INTERVAL_MS)
+        source.after ??= '';
+      if (source.after !== undefined && now - source.requestedAt >= RETRY_INTERVAL_MS)
+        this.requestPage(source, source.after, peer);
+    }
+    if (wasAlone !== (this.sources.size === 0)) this.changedAt = now;
+  }
+
+  private recordProgress(source: Source, peer: Peer, now: number): void {
+    let total = 0;
+    for (const [origin, target] of source.targets) {
+      const count = this.countMissing(origin, target, peer);
+      if (count === 0) source.targets.delete(origin);
+      total += count;
+    }
+    if (total < source.missingCount) source.progressedAt = now;
+    source.missingCount = total;
+  }
+
+  /** Returns the number of an origin's rumors below `nextId` that this node is missing and would accept from a peer. */
+  private countMissing(origin: string, nextId: number, from: Peer): number {
+    const { context, rumors } = this.parts;
+    if (origin === context.origin || nextId > LIMITS.maxRumorId + 1) return 0;
+    if (rumors.find(origin) === undefined && !rumors.wantsOrigin(origin, nextId, from)) return 0;
+    return Math.max(0, nextId - rumors.firstWantedId(origin));
+  }
+
+  private requestPage(source: Source, after: string, peer: Peer): void {
+    // `Join` needs an earlier state of the vector, and would mistake the reply for its own.
+    if (this.join?.isDone === false) return;
+    const { context, peers, vector } = this.parts;
+    source.requestedAt = context.now;
+    if (peers.hasCapability(peer, Capability.history))
+      context.outbox.send(historyPacket('list', [], vector.capabilities, after, 0), peer);
+    else solicitStatus(this.parts, peer);
+  }
+}
+
+function createSource(now: number): Source {
+  const requestedAt = Number.NEGATIVE_INFINITY;
+  return { targets: new Map(), after: '', isListed: false, missingCount: 0, progressedAt: now, requestedAt };
+}
+
+const CHECK_INTERVAL_MS = 100;
+
+/** Interval between requests for the same page of a version vector, in milliseconds. */
+const RETRY_INTERVAL_MS = 500;
+
+/** Time without progress after which a neighbor's version vector is read again, in milliseconds. */
+const REREAD_INTERVAL_MS = 5_000;
+
+/** Maximum time to wait for further links, in milliseconds. A seed that is down delays the check by this time. */
+const NEIGHBOR_WAIT_MS = 3_000;

@@ -1,0 +1,100 @@
+// Tests when a starting member becomes ready, in virtual time.
+
+import { describe, expect, test } from 'vitest';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
+import type { Settings } from '../../src/core/protocol/settings.js';
+import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
+
+/** Creates a network in which the nodes with the given indexes are the seeds of every node. */
+function createCluster(seeds: readonly number[], loss = 0) {
+  const network = new MemoryNetwork(1, { loss, duplication: 0, delay: { min: 20, max: 30 } }, 'test');
+  const start = (index: number, settings: Partial<Settings> = {}, areSeedsKnown = () => true): MemoryNode => {
+    const others = seeds.filter((seed) => seed !== index).map(String);
+    const membership = { seeds: others, tags: {}, isSeed: seeds.includes(index) };
+    const member = network.spawn({
+      name: `n${index}`,
+      index,
+      settings,
+      strategy: BUILT_IN_STRATEGIES.tree,
+      membership,
+    });
+    member.command((node) => node.checkStartup(areSeedsKnown));
+    return member;
+  };
+  const awaitReady = (member: MemoryNode): void => {
+    network.runUntil(() => isReady(member), 15_000);
+    expect(member.node.startupWait).toBeUndefined();
+  };
+  return { network, start, awaitReady };
+}
+
+function isReady({ node }: MemoryNode): boolean {
+  return node.startupWait === undefined;
+}
+
+function publish(member: MemoryNode, count: number): void {
+  for (let id = 1; id <= count; id++) member.publish(`message ${id}`);
+}
+
+describe('StartupCheck', () => {
+  test('passes for the only seed once its seeds have resolved', () => {
+    const { network, start, awaitReady } = createCluster([0]);
+    let areSeedsKnown = false;
+    const seed = start(0, {}, () => areSeedsKnown);
+    network.run(10_000);
+    expect(seed.node.startupWait).toEqual({ kind: 'seed' });
+    areSeedsKnown = true;
+    awaitReady(seed);
+  });
+
+  test('waits for a second member although one seed stays down, and stays passed after isolation', () => {
+    const { network, start, awaitReady } = createCluster([0, 1, 2]);
+    const first = start(0);
+    network.run(60_000);
+    expect(first.node.startupWait).toEqual({ kind: 'seed' });
+    const second = start(1);
+    for (const member of [first, second]) awaitReady(member);
+    second.stop();
+    network.run(60_000);
+    expect([first.node.neighbors.length, isReady(first)]).toEqual([0, true]);
+  });
+
+  test.each([0, 0.1])('waits for the history if several empty nodes start together (packet loss %d)', (loss) => {
+    const { network, start, awaitReady } = createCluster([0, 1, 2, 3], loss);
+    publish(start(0), 2_000);
+    for (const member of [start(1), start(2), start(3)]) {
+      awaitReady(member);
+      expect(member.texts()).toHaveLength(2_000);
+    }
+    expect(network.now).toBeLessThan(15_000);
+  });
+
+  test('reads a version vector that has several pages', () => {
+    const { network, start, awaitReady } = createCluster([0]);
+    for (let index = 0; index < 6; index++) publish(start(index, { maxStatusPartBytes: 64 }), 50);
+    network.run(10_000);
+    const joiner = start(6);
+    awaitReady(joiner);
+    expect(joiner.texts()).toHaveLength(300);
+  });
+
+  test('passes during continuous publishing', () => {
+    const { network, start } = createCluster([0, 1]);
+    const [publisher, joiner] = [start(0), start(1)];
+    for (let step = 0; step < 400; step++) {
+      publish(publisher, 1);
+      network.run(5);
+    }
+    expect(joiner.texts().length).toBeLessThan(400);
+    expect(isReady(joiner)).toBe(true);
+  });
+
+  test.each([0, 10])('does not wait for declined history (joinHistory %d)', (joinHistory) => {
+    const { network, start, awaitReady } = createCluster([0]);
+    publish(start(0), 500);
+    network.run(1_000);
+    const joiner = start(1, { joinHistory });
+    awaitReady(joiner);
+    expect(joiner.texts().filter((text) => text !== '')).toHaveLength(joinHistory); // The gap has no text.
+  });
+});
