@@ -1,6 +1,6 @@
 // Helpers for call contexts: reading the deadline of a call, and creating a context for an HTTP request.
 import { type CallContext, Metadata } from 'nice-grpc-common';
-import { MAX_TIMER_DELAY_MS } from '../node/udp/system-clock.js';
+import { SYSTEM_CLOCK } from '../node/udp/system-clock.js';
 
 /** Metadata key for the deadline of a call, in milliseconds since the Unix epoch. */
 export const DEADLINE_METADATA_KEY = 'peerster-deadline';
@@ -20,8 +20,7 @@ export function getDeadline({ metadata }: CallContext): number {
  * @returns A function that cancels the timer.
  */
 export function scheduleBeforeDeadline(call: CallContext, callback: () => void): () => void {
-  const timer = setTimeout(callback, Math.min(timeToRespond(call), MAX_TIMER_DELAY_MS));
-  return () => clearTimeout(timer);
+  return SYSTEM_CLOCK.after(timeToRespond(call), callback);
 }
 
 /** Returns the time until the handler must respond, in milliseconds, or Infinity if there is no deadline. */

@@ -27,6 +27,7 @@ import {
   ShareFileResponse,
 } from '../../gen/peerster/v1/node.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
 import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
@@ -185,6 +186,8 @@ async function handleConnectCall(
   handler: UniversalHandler,
   signal: AbortSignal,
 ): Promise<void> {
+  // The library would end a call at once if its timeout is too long for a timer.
+  if (Number(request.headers[TIMEOUT_HEADER]) > MAX_TIMER_DELAY_MS) delete request.headers[TIMEOUT_HEADER];
   const result = await handler({ ...universalRequestFromNodeRequest(request, response, undefined, undefined), signal });
   await universalResponseToNodeResponse(result, response);
 }

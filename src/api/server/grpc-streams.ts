@@ -3,6 +3,7 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Server } from 'node:net';
 import type { PeersterError } from '../../core/protocol/errors.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 
 /** Passes a call to the current `stream` listeners of a server only if `admit` returns true. */
@@ -14,6 +15,21 @@ export function interceptStreams(
   server.removeAllListeners('stream');
   server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: unknown[]) => {
     if (admit(stream, headers)) for (const each of accept) each.call(server, stream, headers, ...rest);
+  });
+}
+
+/** Milliseconds per unit of the `grpc-timeout` header, for the units in which its eight digits can overflow a timer. */
+const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000 };
+
+/**
+ * Removes deadlines that are too distant for a timer. The gRPC library truncates a timeout to 32 bits, which would end
+ * the call early. The client still enforces its own deadline.
+ */
+export function ignoreDistantDeadlines(server: Server): void {
+  interceptStreams(server, (_stream, headers) => {
+    const [, amount, unit = ''] = /(\d{1,8})\s*([HMS])/.exec(String(headers['grpc-timeout'])) ?? [];
+    if (Number(amount) * (TIMEOUT_UNITS_MS[unit] ?? 0) > MAX_TIMER_DELAY_MS) delete headers['grpc-timeout'];
+    return true;
   });
 }
 

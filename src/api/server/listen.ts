@@ -30,6 +30,7 @@ import { closedError } from '../status.js';
 import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, MAX_CONNECTION_LIMIT, toBindError } from './bind.js';
 import { ConnectionLimit } from './connection-limit.js';
+import { ignoreDistantDeadlines } from './grpc-streams.js';
 import type { PortAccess } from './port-access.js';
 import type { SharedPort } from './shared-port.js';
 
@@ -112,7 +113,10 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
   );
   const connections = new ConnectionLimit({ max: maxConnections, spare: LIMITS.spareConnections, limits });
   const streamingPaths = new Set(methods.filter(({ responseStream }) => responseStream).map(({ path }) => path));
-  for (const listener of bound.listeners) connections.watchGrpc(listener, streamingPaths);
+  for (const listener of bound.listeners) {
+    ignoreDistantDeadlines(listener);
+    connections.watchGrpc(listener, streamingPaths);
+  }
   const sharedPort = access?.protect({ ...bound, connections });
   if (access !== undefined && calls !== undefined) access.control.onRejected = observeRejections(methods, calls);
   let closing: Promise<void> | undefined;

@@ -13,6 +13,7 @@ import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { withBackpressure } from '../../node/control/backpressure.js';
 import type { DiagnosticReporter } from '../../node/logging/logger.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import {
   type JsonMessage,
@@ -99,7 +100,7 @@ export class Course2021Node {
     });
     if (options.heartbeat === 0) return;
     this.sendHeartbeat();
-    const heartbeat = setInterval(() => this.sendHeartbeat(), options.heartbeat);
+    const heartbeat = setInterval(() => this.sendHeartbeat(), Math.min(options.heartbeat, MAX_TIMER_DELAY_MS));
     core.closing.addEventListener('abort', () => clearInterval(heartbeat), { once: true });
   }
 

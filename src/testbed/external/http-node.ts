@@ -10,6 +10,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
 import { validateMessageText } from '../../core/protocol/validation.js';
 import { escapeInvisible } from '../../node/logging/line-formatter.js';
+import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { extractJsonRumors, type JsonMessage, parseJsonPacket } from '../../wire/json-packets.js';
 import type { ExternalNodeInit } from '../engines/external-node.js';
 import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/self-reported-state.js';
@@ -209,7 +210,7 @@ export class HttpInstance extends SupervisedInstance {
     const { unsuccessful } = this;
     const described = describeRequest(request);
     const timeout = isSlow ? DOWNLOAD_TIMEOUT_MS : this.clientTimeout;
-    const signal = AbortSignal.any([this.ending, AbortSignal.timeout(timeout)]);
+    const signal = AbortSignal.any([this.ending, timeoutSignal(timeout)]);
     if (isSlow && !unsuccessful.has(described)) unsuccessful.set(described, 'got no response before the run ended');
     try {
       const response = await fetch(`http://${this.httpAddress}${path}`, {

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { ExternalNode, type ExternalNodeInit } from '../engines/external-node.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
 import {
@@ -65,7 +66,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     const waitController = new AbortController();
     const isReady = wait(waitController.signal).then(() => undefined);
     isReady.catch(() => {}); // Prevent an unhandled rejection. The race below throws the first error.
-    const late = setTimeout(timeout, 'late' as const, { signal: waitController.signal });
+    const late = setTimeout(Math.min(timeout, MAX_TIMER_DELAY_MS), 'late' as const, { signal: waitController.signal });
     late.catch(() => {});
     try {
       const outcome = await Promise.race([isReady, process.exited, late]);

@@ -40,6 +40,7 @@ import { sha256 } from '../../node/storage/blobs/sha256.js';
 import { openFile, splitStreamIntoPieces } from '../../node/storage/blobs/stored-file.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { makePartialFilePath } from '../../node/storage/partial-files.js';
+import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
 
@@ -312,9 +313,9 @@ class OutputLineQueue {
 
   /** Waits up to `ms` milliseconds for a line, then returns all lines that have arrived since the previous call. */
   async take(ms: number): Promise<readonly ParsedLine[]> {
-    const timer = setTimeout(() => this.waiter.wake(), ms);
+    const cancelTimer = SYSTEM_CLOCK.after(ms, () => this.waiter.wake());
     await this.waiter.wait();
-    clearTimeout(timer);
+    cancelTimer();
     return this.lines.splice(0);
   }
 }

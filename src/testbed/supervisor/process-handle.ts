@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { escapeInvisible } from '../../node/logging/line-formatter.js';
 import { parseLine } from '../../node/logging/line-reader.js';
+import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import { excerptOutput, OMISSION_MARKER } from './crash-report.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
@@ -52,12 +53,12 @@ export class ProcessHandle {
   /** Waits for the process to exit, and kills the process if it is still running after `timeout` milliseconds. */
   async exitWithin(timeout: number): Promise<ProcessExit> {
     let timedOut = false;
-    const timer = setTimeout(() => {
+    const cancelTimer = SYSTEM_CLOCK.after(timeout, () => {
       timedOut = true;
       void this.kill();
-    }, timeout);
+    });
     const exit = await this.exited;
-    clearTimeout(timer);
+    cancelTimer();
     return timedOut ? { ...exit, timedOut, reason: `timed out after ${timeout / 1_000} s` } : exit;
   }
 
