@@ -2,10 +2,11 @@
 
 import { isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { listInterfaces } from './interfaces.js';
 
 /**
- * A parsed address. `host` has no brackets, and IPv6 hosts are compressed so that equal addresses have equal strings. A
- * `family` of 0 means that `host` is a host name.
+ * A parsed address. `host` has no brackets, and is canonical or in lowercase so that equal addresses have equal strings.
+ * A `family` of 0 means that `host` is a host name.
  */
 export interface Address {
   readonly host: string;
@@ -24,7 +25,9 @@ export function parseAddress(text: string, use: AddressUse): Address {
   const port = parsePort(portText, text, use);
   const family = familyOf(host, text);
   if (use === 'peer' && family !== 0) checkUnicast(host, text);
-  return { host: family === 6 ? compressIpv6(host) : host, port, family };
+  if (family === 0) return { host: host.toLowerCase(), port, family };
+  const canonical = canonicalHost(host);
+  return { host: canonical, port, family: canonical.includes(':') ? 6 : 4 };
 }
 
 /** Parses the comma-separated addresses of the `-peers` flag. Surrounding whitespace and empty items are ignored. */
@@ -34,8 +37,8 @@ export function parsePeerList(text: string): readonly Address[] {
 }
 
 /**
- * Returns the canonical spelling of a numeric host. IPv6 addresses are compressed, and IPv4-mapped addresses become
- * plain IPv4.
+ * Returns the canonical spelling of a numeric host. IPv6 addresses are compressed, IPv4-mapped addresses become plain
+ * IPv4, and the zone is written as a socket reports it.
  */
 export function canonicalHost(host: string): string {
   if (!host.includes(':')) return host;
@@ -121,7 +124,19 @@ function checkUnicast(host: string, text: string): void {
 function compressIpv6(host: string): string {
   const [bare, zone] = host.split('%', 2) as [string, string?];
   const short = new SocketAddress({ address: bare, family: 'ipv6' }).address;
-  return zone === undefined ? short : `${short}%${zone}`;
+  // The operating system ignores the zone of an address that is not link-local (fe80::/10).
+  const name = /^fe[89ab][0-9a-f]:/.test(short) ? canonicalZone(zone) : undefined;
+  return name === undefined ? short : `${short}%${name}`;
+}
+
+/** Returns the name of the interface that a zone index stands for. A missing zone stands for the only possible link. */
+function canonicalZone(zone: string | undefined): string | undefined {
+  // Sockets on Windows report the index instead of the name.
+  if (process.platform === 'win32' || (zone !== undefined && !/^\d+$/.test(zone))) return zone;
+  const matches = Object.entries(listInterfaces()).filter(([, addresses = []]) =>
+    addresses.some(({ scopeid = 0 }) => scopeid > 0 && (zone === undefined || scopeid === Number(zone))),
+  );
+  return matches.length === 1 ? matches[0]?.[0] : zone;
 }
 
 function excerpt(text: string): string {

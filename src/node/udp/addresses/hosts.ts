@@ -27,10 +27,20 @@ export async function resolveHosts(address: Address, bound: Address, signal?: Ab
   const [first, ...others] = new Set(result.hosts);
   if (first !== undefined) return [first, ...others];
   const reason = result.hosts === undefined ? result.code : 'ENODATA';
+  const mismatch = reason === 'ETIMEDOUT' ? undefined : await findFamilyMismatch(address, family, bound, signal);
   // The message does not call the address invalid, because DNS may only be unavailable.
-  throw new PeersterError('INVALID_ADDRESS', `cannot resolve host ${address.host} (${reason})`, {
+  throw new PeersterError('INVALID_ADDRESS', mismatch ?? `cannot resolve host ${address.host} (${reason})`, {
     address: formatAddress(address),
   });
+}
+
+/** Returns an explanation if a host name that has no address of `family` has addresses of the other family. */
+async function findFamilyMismatch({ host }: Address, family: 0 | 4 | 6, bound: Address, signal?: AbortSignal) {
+  if (family === 0) return undefined;
+  const other = family === 4 ? 6 : 4;
+  const { hosts = [] } = await lookUpHost({ host, family: other }, signal);
+  if (hosts.length === 0) return undefined;
+  return `host ${host} has only IPv${other} addresses, but this node gossips over IPv${family} only (${formatAddress(bound)}); start the node with -gossipAddr=[::]:${bound.port} to use both`;
 }
 
 /**
@@ -66,12 +76,7 @@ export function parseNumericAddress(text: string, bound: Address): Pick<Address,
 }
 
 function checkFamily(address: Address, bound: Address): string {
-  const mapped = address.host.startsWith('::ffff:');
-  const reachable =
-    bound.family === 4
-      ? address.family === 4 || mapped
-      : (address.family === 6 && !mapped) || isUnspecified(bound.host);
-  if (reachable) return address.host;
+  if (address.family === bound.family || (bound.family === 6 && isUnspecified(bound.host))) return address.host;
   const kind = bound.family === 4 ? 'IPv4' : 'IPv6';
   throw invalidAddress(formatAddress(address), `this node gossips over ${kind} only (${formatAddress(bound)})`);
 }

@@ -71,6 +71,11 @@ export class SeedList {
     return [...new Set(this.peers.map(formatAddress))];
   }
 
+  /** The error message of a seed whose last lookup failed, if any. */
+  get problem(): string | undefined {
+    return this.entries.find(({ problem }) => problem !== undefined)?.problem;
+  }
+
   get includesSelf(): boolean {
     return this.entries.some(({ peers }) => peers.some(({ isSelf }) => isSelf));
   }
