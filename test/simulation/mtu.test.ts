@@ -159,10 +159,6 @@ test('two nodes whose version vectors both exceed the MTU find out that they can
   network.rules.add(mtu(1_280));
   for (const [index, node] of nodes.entries())
     node.command((core) => [core.removePeer(source), core.addPeer(network.peer(1 - index))]);
-  // The nodes cannot tell each other from silent course nodes, so they send nothing but their version vectors.
-  network.run(30_000);
-  expect(nodes.map((node) => node.texts().length)).toEqual([200, 200]);
-  nodes[0]?.publish('short');
-  network.run(30_000);
-  expect(nodes.map((node) => node.texts().length)).toEqual([401, 401]);
+  network.run(60_000);
+  expect(nodes.map((node) => node.texts().length)).toEqual([400, 400]);
 });

@@ -90,18 +90,20 @@ export class AntiEntropy implements Timer {
   }
 
   /**
-   * Sends a small capability query to a peer whose other packets arrive but whose Statuses do not (U7). If the path
-   * drops large datagrams, two nodes with large vectors would otherwise never learn that they can exchange fragments.
-   * A peer that has sent nothing gets no query, because it may be a course node, which must not see extra packets.
+   * Sends a small Status to a peer whose Statuses do not arrive (U7). If the path drops large datagrams, two nodes with
+   * large vectors would otherwise never learn that they can exchange fragments. A peer that has sent other packets gets
+   * a capability query. A silent peer may be a course node that has not started, and gets an ordinary Status.
    */
   private queryIfStatusesAreLost(peer: Peer): void {
     const { context, peers, vector } = this.parts;
-    if (vector.capabilities === 0 || peers.areCapabilitiesKnown(peer) || peers.lastHeard(peer) === undefined) return;
+    if (vector.capabilities === 0 || peers.areCapabilitiesKnown(peer)) return;
     this.unanswered ??= new WeakMap();
     const count = (this.unanswered.get(peer) ?? 0) + 1;
     this.unanswered.set(peer, count);
     if (count % LARGE_VECTORS_PER_QUERY !== 0) return;
-    context.outbox.send({ kind: 'capabilityQuery', status: vector.withEntries([]) }, peer);
+    const isSilent = peers.lastHeard(peer) === undefined;
+    if (isSilent) context.outbox.send(vector.toSingleStatus([], SMALL_STATUS_BYTES), peer);
+    else context.outbox.send({ kind: 'capabilityQuery', status: vector.withEntries([]) }, peer);
   }
 }
 
@@ -120,5 +122,8 @@ interface AntiEntropyHost {
  */
 const MAX_SMALL_VECTOR_BYTES = 1_200;
 
-/** Number of unanswered large version vectors before each capability query. A reachable peer sends a Status sooner. */
+/** Size of the entries of a Status that passes any path, in bytes. IPv4 guarantees datagrams of 576 bytes. */
+const SMALL_STATUS_BYTES = 500;
+
+/** Number of unanswered large version vectors before each small Status. A reachable peer sends a Status sooner. */
 const LARGE_VECTORS_PER_QUERY = 5;
