@@ -279,6 +279,7 @@ export class NodeStorage implements DurableLog, StorageControl {
    */
   async close(): Promise<void> {
     this.archive.close();
+    this.entries.close();
     this.progressTimer.dispose();
     this.recordPeers(true);
     this.peersTimer.dispose();

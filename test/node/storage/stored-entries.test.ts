@@ -1,7 +1,7 @@
 // Tests that a node with a data directory reads its older log entries from the disk.
 
 import { deepStrictEqual } from 'node:assert';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { createContent } from '../../../src/core/protocol/content.js';
 import { routeRumor, rumor } from '../../../src/core/protocol/packet.js';
 import { MessageRecord, RECORD_FRAME_BYTES, writeFrame } from '../../../src/node/storage/log/records.js';
@@ -65,6 +65,26 @@ describe('StoredEntries', () => {
     expect(disk.files.has('00000010.segment')).toBe(false);
     expect(bufferBytesOf(Reflect.get(Reflect.get(log, 'store'), 'spans'))).toBeLessThan(5_000);
     expectEntries(ann, 20);
+  });
+
+  test('reads several segments while the process has no free file descriptors', () => {
+    const disk = new TestLogDisk();
+    const ann = new StorageHarness(disk, { seed: 1, retentionBytes: 1_000_000 });
+    fill(ann, 0, COUNT);
+    const copy = disk.afterKill();
+    let freeCount = 1_000;
+    const open = copy.open.bind(copy);
+    vi.spyOn(copy, 'open').mockImplementation((name) => {
+      if (freeCount === 0) throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+      freeCount--;
+      const file = open(name);
+      vi.spyOn(file, 'close').mockImplementation(() => void freeCount++);
+      return file;
+    });
+    const restarted = new StorageHarness(copy, { seed: 2, retentionBytes: 1_000_000 });
+    freeCount = 0;
+    expectEntries(restarted, COUNT);
+    expect([copy.files.size > 1, restarted.failures]).toEqual([true, []]);
   });
 
   test('keeps unsaved entries in memory', () => {

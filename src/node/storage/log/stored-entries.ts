@@ -48,6 +48,12 @@ export class StoredEntries implements EntryStore {
   private readonly pages = new Map<number, Uint8Array>();
   private readonly record = new MessageRecord();
   private source: DiskSource | undefined;
+  /**
+   * The segment that was read last. It stays open and is closed just before the next segment is opened, so that reads
+   * succeed while the process has no free file descriptors.
+   */
+  private current: { readonly number: number; readonly file: LogFile } | undefined;
+  private isClosed = false;
 
   constructor(
     private readonly peerOf: (address: string) => Peer,
@@ -71,6 +77,13 @@ export class StoredEntries implements EntryStore {
       else this.spans.push({ position, salt, offsets: [offset], bytes: undefined });
     };
     source.store.onRemoving = (segment, endPosition) => this.keep(segment, endPosition);
+    this.reserveDescriptor();
+  }
+
+  /** Closes the open segment. Later reads still work, but keep no file open. */
+  close(): void {
+    this.isClosed = true;
+    this.closeSegment();
   }
 
   read(position: number): LogEntry {
@@ -117,6 +130,33 @@ export class StoredEntries implements EntryStore {
     } catch {
       // The failure has been reported, which stops the node.
     }
+    // A deleted file would occupy disk space for as long as it is open.
+    if (this.current?.number !== segment.number) return;
+    this.closeSegment();
+    this.reserveDescriptor(segment);
+  }
+
+  /** Opens the newest segment, unless it is about to be deleted. */
+  private reserveDescriptor(deleted?: SegmentInfo): void {
+    const newest = this.source?.store.savedSegments.at(-1);
+    try {
+      if (newest !== undefined && newest.number !== deleted?.number && !this.isClosed) this.openSegment(newest.number);
+    } catch {
+      // The next read tries again, and reports a failure.
+    }
+  }
+
+  private openSegment(number: number): LogFile {
+    if (this.current?.number === number) return this.current.file;
+    this.closeSegment();
+    this.current = { number, file: (this.source as DiskSource).disk.open(segmentName(number)) };
+    return this.current.file;
+  }
+
+  private closeSegment(): void {
+    const { current } = this;
+    this.current = undefined;
+    current?.file.close();
   }
 
   /** Route rumors and metadata are left out, because the log's limits do not count them and they can fill a segment. */
@@ -135,16 +175,14 @@ export class StoredEntries implements EntryStore {
   }
 
   private load({ number }: SegmentInfo, from: number, to: number): Uint8Array {
-    let file: LogFile | undefined;
     try {
-      file = (this.source as DiskSource).disk.open(segmentName(number));
       const bytes = new Uint8Array(to - from);
-      file.read(from, bytes);
+      this.openSegment(number).read(from, bytes);
       return bytes;
     } catch (error) {
       throw this.fail(`${segmentName(number)}: ${(error as Error).message}`);
     } finally {
-      file?.close();
+      if (this.isClosed) this.closeSegment();
     }
   }
 
