@@ -12,7 +12,7 @@ import {
   MIN_STAMP,
   SHORT_STAMP_RANGE,
 } from '../../src/core/protocol/link-packet.js';
-import type { MemberRecord } from '../../src/core/protocol/member.js';
+import { type MemberRecord, memberAck } from '../../src/core/protocol/member.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { encodedSize } from '../../src/wire/codec.js';
@@ -144,6 +144,74 @@ describe('the link handshake', () => {
   test('is ignored outside a cluster', () => {
     const node = new NodeHarness().receive(a, HELLO, keepalive(1, 1, 1));
     expect([node.takeSent(), dropsOf(node)]).toEqual([[], ['unknown-kind', 'unknown-kind']]);
+  });
+});
+
+describe('an address probe', () => {
+  const { probe, unreachable } = HandshakeFlag;
+
+  /** Returns a node whose neighbor at `a` publishes `address`, and a function that advances the time by seconds. */
+  function withNeighborAt(address: string): [NodeHarness, (seconds: number) => NodeHarness] {
+    const node = linked({ settings: { minNeighbors: 1, linkTimeout: 60_000 } });
+    const record: MemberRecord = {
+      ...identityOf(a),
+      address,
+      startedAt: 0,
+      sequence: 1,
+      tags: {},
+      neighbors: [OWN_EPOCH],
+      choosesNeighbors: true,
+      departure: undefined,
+    };
+    node.receive(a, { ...memberAck(0), records: [record] }).clear();
+    return [node, (seconds) => node.wait(seconds * 1_000)];
+  }
+
+  test('identifies the listener and opens no link', () => {
+    const node = member();
+    expect(dial(node, a, { flags: probe })).toMatchObject({ type: HandshakeType.redirect, epoch: OWN_EPOCH });
+    expect(node.node.neighbors).toEqual([]);
+  });
+
+  test('is not sent to a neighbor whose packets come from its published address', () => {
+    const [, wait] = withNeighborAt('1');
+    expect(dialedPorts(wait(20))).toEqual([]);
+  });
+
+  test('causes no report if the neighbor answers at its published address', () => {
+    const [node, wait] = withNeighborAt('2');
+    answer(wait(4), b, HandshakeType.redirect, { ...identityOf(a), flags: probe });
+    node.clear();
+    expect(dialedPorts(wait(40))).toEqual([]);
+  });
+
+  test('reports the observed address if another member answers at the published address', () => {
+    const [node, wait] = withNeighborAt('2');
+    answer(wait(4), b, HandshakeType.redirect, { flags: probe });
+    node.receive(a, handshake(HandshakeType.challenge, MIN_STAMP, lastHandshake(node.wait(0)).stamp)).wait(0);
+    expect(lastHandshake(node)).toMatchObject({ flags: probe | unreachable, recipientAddress: '1' });
+  });
+
+  test('is followed by a report if the published address is silent', () => {
+    const [, wait] = withNeighborAt('2');
+    expect(dialedPorts(wait(10))).toEqual([2, 1]);
+  });
+
+  test('counts as a report only if it comes from a neighbor, and only until the address changes', () => {
+    const node = linked();
+    for (const from of [a, b]) dial(node, from, { flags: probe | unreachable, recipientAddress: `via ${from.port}` });
+    const listObserved = () => node.node.membership?.overlay.probes.listReports().observed;
+    expect(listObserved()).toEqual(['via 1']);
+    node.run(({ membership }) => membership?.setAddress('via 1'));
+    expect(listObserved()).toEqual([]);
+  });
+
+  test('of a seed makes the node dial an unknown responder at its published address', () => {
+    const node = member(['1']).wait(0);
+    answer(node, a, HandshakeType.accept);
+    node.run(({ membership }) => membership?.overlay.probeSeed('1', b, () => {}));
+    answer(node.wait(0), b, HandshakeType.redirect, { ...identityOf(c), flags: probe });
+    expect(dialedPorts(node.wait(0))).toEqual([c.port]);
   });
 });
 

@@ -8,7 +8,7 @@
 // Only the dialer retransmits. A node that cannot receive never gets past the hello, so it changes no state elsewhere.
 
 import type { Peer } from '../protocol/context.js';
-import { type Handshake, HandshakeType, handshake } from '../protocol/link-packet.js';
+import { type Handshake, HandshakeFlag, HandshakeType, handshake } from '../protocol/link-packet.js';
 import type { MembershipContext } from './link-state.js';
 import type { Stamps } from './stamps.js';
 
@@ -51,9 +51,9 @@ export interface Dial extends DialPlan {
 }
 
 /** The services that a `Dialer` requires. */
-interface DialerHost {
+export interface DialerHost {
   /** Returns a handshake packet that identifies this node. */
-  introduce(type: number, stamp: number, echo: number, details: { flags: number }): Handshake;
+  introduce(type: number, stamp: number, echo: number, details: Partial<Handshake> & { flags: number }): Handshake;
   /** Called when the dialer no longer uses a peer. */
   release(peer: Peer): void;
 }
@@ -163,10 +163,11 @@ export class Dialer {
   private send(dial: Dial): void {
     const { challenge, flags, retryInterval } = dial;
     const stamp = dial.offset + this.stamps.tick;
+    const recipientAddress = (flags & HandshakeFlag.probe) === 0 ? '' : dial.contact.address;
     const packet =
       challenge === undefined
         ? handshake(HandshakeType.hello, stamp, stamp)
-        : this.host.introduce(HandshakeType.request, stamp, challenge, { flags });
+        : this.host.introduce(HandshakeType.request, stamp, challenge, { flags, recipientAddress });
     this.context.outbox.send(packet, dial.peer);
     dial.sendAt = this.context.now + retryInterval;
     if (retryInterval < MAX_RETRY_INTERVAL_MS) dial.retryInterval = Math.min(2 * retryInterval, MAX_RETRY_INTERVAL_MS);

@@ -31,7 +31,7 @@ export interface MembershipOptions {
 /** One node's view of its cluster. Call the methods that change state as a step of the node, after `advanceTo`. */
 export class Membership {
   private readonly table: MemberTable;
-  /** This node's links. Only the node itself should use this field. */
+  /** This node's links. Only the node itself and its host should use this field. */
   readonly overlay: Overlay;
   private seeds: readonly string[];
 
@@ -81,6 +81,20 @@ export class Membership {
    */
   setTags(tags: Tags): void {
     this.table.update({ tags: validateTags(tags) });
+  }
+
+  /** The address that this node publishes. */
+  get address(): string {
+    return this.table.self.address;
+  }
+
+  setAddress(address: string): void {
+    this.table.update({ address });
+  }
+
+  /** Returns the names of the reachable members that publish an address, excluding this node. */
+  listNamesAt(address: string): readonly string[] {
+    return this.table.reachable.filter((record) => record.address === address).map(({ name }) => name);
   }
 
   /** Replaces the seeds, for example because their host names resolve to new addresses. */

@@ -95,6 +95,24 @@ export class NeighborSelection {
     return this.seeds.get(contact.address) === contact || this.joins.get(contact.address)?.contact === contact;
   }
 
+  /** Records which member has answered a probe of a seed address, and dials that member if it is unreachable. */
+  onSeedProbed(seed: string, { address, epoch }: Pick<MemberRecord, 'address' | 'epoch'>): void {
+    const contact = this.seeds.get(seed);
+    if (contact === undefined) return;
+    // A node that has reached only itself through the seed address has not found its cluster yet.
+    if (epoch !== this.table.self.epoch && (!this.isReached(contact) || contact.epoch === this.table.self.epoch))
+      contact.epoch = epoch;
+    if (!this.isReached(contactAt(address, epoch))) this.join([address]);
+  }
+
+  /** Returns the members with free capacity if this node has fewer than `minNeighbors` links, and otherwise none. */
+  listWanted(): readonly MemberRecord[] {
+    const { minNeighbors, maxNeighbors } = this.context.settings;
+    const { choosesNeighbors, isDraining } = this.table.self;
+    if (!choosesNeighbors || isDraining || this.links.count >= Math.min(minNeighbors, maxNeighbors)) return [];
+    return this.listCandidates().filter((record) => this.hasCapacity(record));
+  }
+
   /** Returns the addresses for a redirect: members with free capacity if any are known, and then neighbors. */
   suggestMembers(): readonly string[] {
     const { links, table } = this;

@@ -5,6 +5,7 @@
 //   `MemberLinks`         keepalives, probes and timeouts
 //   `Dialer`              the handshakes that this node starts
 //   `NeighborSelection`   which addresses to dial, and when
+//   `AddressProbes`       which member is at an address
 //   `findRedundantLink`   which link to close if the node has too many
 //
 // Invariants:
@@ -30,6 +31,7 @@ import {
 } from '../protocol/link-packet.js';
 import type { MemberRecord, MemberState, RejoinAddress } from '../protocol/member.js';
 import type { Timer } from '../protocol/timers.js';
+import { AddressProbes } from './address-probes.js';
 import { type Dial, Dialer } from './dialer.js';
 import type { LinkState, LinkStateListener, MembershipContext } from './link-state.js';
 import { type LinkEnd, type MemberLink, MemberLinks } from './links.js';
@@ -52,6 +54,7 @@ type Decision = Pick<Handshake, 'type' | 'flags' | 'referrals'>;
 
 /** Maintains this node's links. */
 export class Overlay implements LinkStateListener, Timer {
+  readonly probes: AddressProbes;
   private readonly stamps: Stamps;
   private readonly links: MemberLinks;
   private readonly dialer: Dialer;
@@ -79,6 +82,7 @@ export class Overlay implements LinkStateListener, Timer {
     this.stamps = new Stamps(context, table.connections);
     this.links = new MemberLinks(context, table, this.stamps, (link, end) => this.onLinkEnded(link, end));
     this.dialer = new Dialer(context, this.stamps, this);
+    this.probes = new AddressProbes(context, table, this.stamps, this.links, this);
     this.selection = new NeighborSelection(context, table, host.peers, this.links, this.dialer);
     this.wake();
   }
@@ -130,6 +134,21 @@ export class Overlay implements LinkStateListener, Timer {
   listLinkCandidates(): readonly MemberRecord[] {
     const { self, reachable } = this.table;
     return self.choosesNeighbors ? reachable.filter(({ choosesNeighbors }) => choosesNeighbors) : [];
+  }
+
+  /** Returns the members that this node is dialing because it has fewer than `minNeighbors` links. */
+  listWantedNeighbors(): readonly MemberRecord[] {
+    return this.isLeaving ? [] : this.selection.listWanted();
+  }
+
+  /** Asks which member is at a seed address, and joins that member if it is in another part of the cluster. */
+  probeSeed(address: string, via: Peer, onReply: (reply: Handshake) => void): void {
+    this.probes.start(via, address, { isUrgent: false }, (reply) => {
+      if (reply === undefined) return;
+      this.selection.onSeedProbed(address, reply);
+      onReply(reply);
+    });
+    this.wake();
   }
 
   neighborOf(epoch: string): Peer | undefined {
@@ -192,6 +211,7 @@ export class Overlay implements LinkStateListener, Timer {
     let next = this.links.poll();
     if (!this.isLeaving) {
       this.dialer.expire();
+      next = Math.min(next, this.probes.poll());
       next = Math.min(next, this.shed(), this.selection.poll(), this.dialer.poll());
     }
     this.dueAt = next;
@@ -271,6 +291,8 @@ export class Overlay implements LinkStateListener, Timer {
       this.context.outbox.send(handshake(HandshakeType.challenge, offset + this.stamps.tick, stamp), from);
       return true;
     }
+    if (this.probes.onReply(packet, from)) this.wake();
+    if ((packet.flags & HandshakeFlag.probe) !== 0) return true;
     const dial = this.dialer.match(packet, from);
     if (type === HandshakeType.disabled && this.stamps.ageOf(echo, this.stamps.offsetFor(from)) <= this.dialer.timeout)
       this.formerNeighbors.delete(this.table.connections.addressOf(from));
@@ -284,6 +306,10 @@ export class Overlay implements LinkStateListener, Timer {
 
   /** Decides on a request whose sender has proved its address. Returns false if the request is out of date. */
   private onRequest(request: Handshake, from: Peer, offset: number): boolean {
+    if ((request.flags & HandshakeFlag.probe) !== 0) {
+      this.probes.answer(request, from, offset);
+      return true;
+    }
     const previous = this.links.find(from);
     if (previous !== undefined && previous.epoch !== request.epoch) {
       if (request.echo - offset < previous.echoedTick) return false;
@@ -433,6 +459,7 @@ export class Overlay implements LinkStateListener, Timer {
 
   /** Closes the connection to a peer unless the node still uses it. */
   release(peer: Peer): void {
+    if (this.probes.isProbing(peer)) return;
     if (!this.host.peers.has(peer) && this.dialer.find(peer) === undefined) this.table.connections.close?.(peer);
   }
 }

@@ -23,6 +23,12 @@ export const HandshakeFlag = {
   joining: 4,
   /** In a refusal: the sender has the name itself, or has a link to the member that has the name. */
   firsthand: 8,
+  /** The request only asks which member is at an address. The reply has this flag too, and no link is opened. */
+  probe: 16,
+  /** In a probe from a neighbor: the recipient's advertised address does not lead to the recipient. */
+  unreachable: 32,
+  /** In the reply to a probe: the probed address belongs to the sender's machine. */
+  local: 64,
 } as const;
 
 /** One step of opening a link. A hello, a challenge and a `disabled` reply have only a type and the two stamps. */
@@ -41,6 +47,8 @@ export interface Handshake {
   readonly flags: number;
   /** Addresses of other members in a redirect, or the address of the member that has the name in a refusal. */
   readonly referrals: readonly string[];
+  /** In a probe, the address to which the sender has sent it. */
+  readonly recipientAddress: string;
 }
 
 /** The values of `Keepalive.type`. A probe requests an immediate keepalive. */
@@ -69,7 +77,7 @@ export const SHORT_STAMP_RANGE = 2 ** 21;
 /** Maximum number of addresses in a redirect. */
 export const MAX_REFERRALS = 3;
 
-const NO_DETAILS = { name: '', epoch: '', address: '', capabilities: 0, flags: 0, referrals: [] };
+const NO_DETAILS = { name: '', epoch: '', address: '', capabilities: 0, flags: 0, referrals: [], recipientAddress: '' };
 
 export function handshake(
   type: number,

@@ -28,6 +28,8 @@ export interface Connections {
   addressOf(peer: Peer): string;
   /** Makes the peer at `address` reachable and returns it. Returns undefined if there is no such peer. */
   open(address: string): Peer | undefined;
+  /** Returns whether an address is one of several that this node listens on. */
+  isLocal?(address: string): boolean;
   /** Notifies the host that the node no longer uses `peer`. */
   close?(peer: Peer): void;
 }

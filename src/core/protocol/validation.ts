@@ -152,10 +152,12 @@ function hasValidBounds({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
 }
 
-function isValidHandshake({ type, stamp, echo, name, epoch, address, referrals }: Handshake): boolean {
+function isValidHandshake(packet: Handshake): boolean {
+  const { type, stamp, echo, name, epoch, address, referrals, recipientAddress } = packet;
   if (Math.min(stamp, echo) < MIN_STAMP || Math.max(stamp, echo) > MAX_STAMP) return false;
   if (type < HandshakeType.hello || type > HandshakeType.disabled) return false;
   if (type < HandshakeType.request || type === HandshakeType.disabled) return true;
+  if (recipientAddress !== '' && !isValidName(recipientAddress)) return false;
   return isEpoch(epoch) && referrals.length <= MAX_REFERRALS && [name, address, ...referrals].every(isValidName);
 }
 

@@ -229,7 +229,10 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   if (options.hasMembership) parseAddress(formatAddress(advertised), 'peer');
   const storedPeers = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
-  const book = makeAddressBook(socket.address, advertised, () => pinned());
+  // The address of an interface can pass to another machine, so only a configured address is permanently this node's.
+  const book = makeAddressBook(socket.address, options.advertised === undefined ? socket.address : advertised, () =>
+    pinned(),
+  );
   const { storedFiles, storage, logDisk } =
     directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {

@@ -39,12 +39,14 @@ import type { StoredFiles } from '../storage/blobs/file-list.js';
 import { type Directories, FileStore } from '../storage/blobs/file-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StorageHost } from '../storage/storage-host.js';
+import { watchAddress } from './address-monitor.js';
 import { type Address, invalidAddress, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { ConfiguredPeers } from './addresses/configured-peers.js';
-import { resolvePeers } from './addresses/hosts.js';
+import { parseNumericAddress, resolvePeers } from './addresses/hosts.js';
 import type { ResolvedAddress, SeedList } from './addresses/seeds.js';
 import { monitorMembership } from './membership-monitor.js';
+import { ProbePeer, probeSeeds } from './seed-prober.js';
 import { MAX_TIMER_DELAY_MS, SYSTEM_CLOCK } from './system-clock.js';
 import {
   type DatagramTransport,
@@ -297,7 +299,11 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     if (this.backlog !== undefined) return this.backlog.put({ bytes, host, port });
     // A datagram with source port 0 must be spoofed, and no reply can be sent to it.
     if (port === 0) return this.counters.countDrop('malformed');
-    this.runStep(() => this.endpoint.onDatagram(bytes, this.book.intern(host, port), this.clock.now()));
+    this.receive(bytes, this.book.intern(host, port));
+  }
+
+  private receive(bytes: Uint8Array, from: UdpPeer): void {
+    this.runStep(() => this.endpoint.onDatagram(bytes, from, this.clock.now()));
     this.flushScheduler.requestFlush();
   }
 
@@ -362,6 +368,27 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       },
       report,
     });
+    // A testbed controls the addresses of its nodes, and must see all of their datagrams.
+    if (this.parts.hasCustomAddresses || this.parts.wrapSocket !== undefined) return;
+    const environment = {
+      control: this,
+      seeds,
+      bound: this.socket.address,
+      step: (act: (node: Node) => void) => this.runOrDefer(act),
+      report,
+    };
+    const sharedSeeds = probeSeeds(environment, (bytes, from) => {
+      if (this.backlog === undefined && !this.closing.aborted) this.receive(bytes, from);
+    });
+    watchAddress({
+      ...environment,
+      sharedSeeds,
+      configured: this.parts.advertised,
+      peers: this.parts.peers,
+      onChange: (address) => {
+        this.info.gossipAddress = address;
+      },
+    });
   }
 
   private makeEndpoint(): Endpoint {
@@ -385,12 +412,16 @@ export class UdpNode extends NodeControlBase implements NodeControl {
       now: this.clock.now(),
       counters: this.counters,
       host: {
-        send: (datagram, to) => this.path.send(datagram, to as UdpPeer),
+        send: (datagram, to) => (to instanceof ProbePeer ? to.send(datagram) : this.path.send(datagram, to as UdpPeer)),
         wakeAt: (deadline) => this.flushScheduler.wakeAt(deadline),
         onLimit: (name) => this.limits.record(name),
       },
       isSelf: (peer) => (peer as UdpPeer).isSelf,
-      connections: { ...connections, open: (address) => this.intern(connections.open(address)) },
+      connections: {
+        ...connections,
+        open: (address) => this.intern(connections.open(address)),
+        isLocal: (address) => this.intern(parseNumericAddress(address, this.socket.address))?.isSelf === true,
+      },
       wants: (kind) => this.wants(kind),
       emit: (event) => this.emit(event),
     });
@@ -429,6 +460,8 @@ interface UdpNodeParts {
   readonly peers: readonly UdpPeer[];
   /** The configured addresses, each with its part of `peers` or with the error of a failed lookup. */
   readonly startupPeers: readonly ResolvedAddress[];
+  /** The address that the user chose to advertise, if any. Its host may be a name. */
+  readonly advertised: Address | undefined;
   /** The numeric host that the user chose to advertise, if any. */
   readonly advertisedHost: string | undefined;
   readonly socket: UdpSocket;

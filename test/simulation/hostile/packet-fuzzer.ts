@@ -162,7 +162,14 @@ export class PacketFuzzer {
   private handshake(): Uint8Array {
     const stamp = (): number => MIN_STAMP + this.random.next();
     const name = this.nameFor('name');
-    const details = { name, epoch: this.pick(EPOCHS), address: name, flags: this.random.below(8), referrals: [name] };
+    const details = {
+      name,
+      epoch: this.pick(EPOCHS),
+      address: name,
+      flags: this.random.below(128),
+      referrals: [name],
+      recipientAddress: name,
+    };
     return encode(handshake(this.random.below(9), stamp(), stamp(), details), 'course');
   }
 

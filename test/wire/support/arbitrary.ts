@@ -161,7 +161,15 @@ const routeRepair: fc.Arbitrary<Packet> = fc.oneof(
   fc
     .tuple(uint32, fc.maxSafeNat(), fc.maxSafeNat(), name, uint32, fc.array(name, { maxLength: 3 }))
     .map(([type, stamp, echo, text, flags, referrals]) =>
-      handshake(type, stamp, echo, { name: text, epoch: text, address: text, capabilities: flags, flags, referrals }),
+      handshake(type, stamp, echo, {
+        name: text,
+        epoch: text,
+        address: text,
+        capabilities: flags,
+        flags,
+        referrals,
+        recipientAddress: text,
+      }),
     ),
   fc.tuple(uint32, uint32).map((fields) => routeAck(...fields)),
 );
