@@ -218,6 +218,7 @@ export const GOSSIP_SCHEMA = {
     7: ['capabilities', 'uint32'],
     8: ['flags', 'uint32'],
     9: ['referrals', 'text'],
+    10: ['recipient_address', 'text'],
   },
   Keepalive: {
     1: ['stamp', 'uint32'],

@@ -838,6 +838,8 @@ export interface Handshake {
   /**
    * A bit set: 1 if the recipient is a configured peer of the sender, 2 if the sender must not be redirected, 4 if the
    * sender has never had a link, and 8 if the sender of a refusal has the name or a link to the member that has it.
+   * 16 marks an address probe and its reply, which open no link. In a probe, 32 reports that the recipient's advertised
+   * address does not work. In the reply, 64 states that `recipient_address` belongs to the sender's machine.
    */
   flags?:
     | number
@@ -847,6 +849,8 @@ export interface Handshake {
    * name, if the joiner may dial it.
    */
   referrals: string[];
+  /** In an address probe, the address to which the sender has sent the probe. */
+  recipientAddress?: string | undefined;
 }
 
 /**
@@ -5318,6 +5322,7 @@ function createBaseHandshake(): Handshake {
     capabilities: undefined,
     flags: undefined,
     referrals: [],
+    recipientAddress: undefined,
   };
 }
 
@@ -5355,6 +5360,9 @@ export const Handshake: MessageFns<Handshake> = {
     }
     for (const v of message.referrals) {
       writer.uint32(74).string(v!);
+    }
+    if (message.recipientAddress !== undefined) {
+      writer.uint32(82).string(message.recipientAddress);
     }
     return writer;
   },
@@ -5444,6 +5452,14 @@ export const Handshake: MessageFns<Handshake> = {
             message.referrals.push(reader.string());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.recipientAddress = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5469,6 +5485,11 @@ export const Handshake: MessageFns<Handshake> = {
       referrals: globalThis.Array.isArray(object?.referrals)
         ? object.referrals.map((e: any) => globalThis.String(e))
         : [],
+      recipientAddress: isSet(object.recipientAddress)
+        ? globalThis.String(object.recipientAddress)
+        : isSet(object.recipient_address)
+        ? globalThis.String(object.recipient_address)
+        : undefined,
     };
   },
 
@@ -5501,6 +5522,9 @@ export const Handshake: MessageFns<Handshake> = {
     if (message.referrals?.length) {
       obj.referrals = message.referrals;
     }
+    if (message.recipientAddress !== undefined) {
+      obj.recipientAddress = message.recipientAddress;
+    }
     return obj;
   },
 
@@ -5518,6 +5542,7 @@ export const Handshake: MessageFns<Handshake> = {
     message.capabilities = object.capabilities ?? undefined;
     message.flags = object.flags ?? undefined;
     message.referrals = object.referrals?.map((e) => e) || [];
+    message.recipientAddress = object.recipientAddress ?? undefined;
     return message;
   },
 };
