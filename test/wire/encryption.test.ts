@@ -1,7 +1,7 @@
 // Tests of encrypted clusters with the real cipher, in virtual time.
 
 import { createDecipheriv, createHmac, hkdfSync } from 'node:crypto';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { DropReason } from '../../src/core/protocol/events.js';
@@ -15,6 +15,7 @@ import { encryptedKindOf, withClusterHeader } from '../../src/wire/cluster-heade
 import { decode, encode } from '../../src/wire/codec.js';
 import { EncryptionLayer } from '../../src/wire/encryption/encryption-layer.js';
 import type { EncryptedKind } from '../../src/wire/encryption/format.js';
+import { HelloLimiter } from '../../src/wire/encryption/hello-limiter.js';
 import { explain } from '../../src/wire/explain.js';
 import { describeDatagram, formatExplanation } from '../../src/wire/explain-text.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
@@ -424,6 +425,66 @@ describe('an outsider', () => {
     exchange(network, a, b, 20, 100);
     expect([b.received, [...b.senders]]).toEqual([numbers(20), [0]]);
     expect(network.captured.filter(({ to, kind }) => to === OUTSIDER && kind !== 'helloReply')).toEqual([]);
+  });
+
+  test('causes no key derivation with a forged confirmation that has a valid cookie', () => {
+    const network = new TappedNetwork(1);
+    const [a, b] = [new Station(network, 0), new Station(network, 1, { keys: [NEW, OLD] })];
+    network.tap = ({ kind }) => kind !== 'confirmation';
+    a.send('secret', 1);
+    network.run(20);
+    const { bytes } = network.ofKind('confirmation')[0] as Captured;
+    const deriveKey = vi.spyOn(NODE_CIPHER_SUITE, 'deriveKey');
+    // The flag, the counter, the tag and the MAC follow the cookie.
+    for (let at = 66; at < bytes.length; at++) network.inject(bytes.with(at, (bytes[at] as number) ^ 1), 0, 1);
+    network.run(20);
+    expect([b.drops, deriveKey.mock.calls.length]).toEqual([new Array(37).fill('forged'), 0]);
+    network.inject(bytes, 0, 1);
+    network.run(20);
+    expect([b.received, deriveKey.mock.calls.length]).toEqual([['secret'], 2]);
+    deriveKey.mockRestore();
+  });
+
+  test.each<[string, (index: number) => number]>([
+    ['one address', () => OUTSIDER],
+    ["the member's address", () => 0],
+    ['many addresses', (index) => OUTSIDER + index],
+  ])('gets few replies and blocks no handshake by replaying a hello from %s', (_, sourceOf) => {
+    const { network, b } = connected();
+    const { bytes } = network.ofKind('hello')[0] as Captured;
+    const restarted = new Station(network, 0);
+    const start = network.ofKind('helloReply').length;
+    for (let index = 0; index < 2_000; index++) {
+      network.inject(bytes, sourceOf(index), 1);
+      if (index === 1_000) restarted.send('again', 1);
+      if (index % 10 === 0) network.run(1);
+    }
+    expect(b.received).toEqual(['again']);
+    expect(network.ofKind('helloReply').length - start).toBeLessThanOrEqual(16);
+  });
+
+  test('gets no reply to an old hello, while an initiator that has retried for as long still connects', () => {
+    const network = new TappedNetwork(1);
+    const [a, b] = [new Station(network, 0), new Station(network, 1)];
+    network.tap = ({ kind }) => kind !== 'helloReply';
+    for (let second = 0; second < 40; second++) {
+      a.send('waiting', 1);
+      network.run(1_000);
+    }
+    network.inject((network.ofKind('hello')[0] as Captured).bytes, OUTSIDER, 1);
+    network.tap = () => true;
+    network.run(600);
+    expect([b.drops, b.received.at(-1)]).toEqual([['replayed'], 'waiting']);
+  });
+
+  test('cannot displace the initiator by racing copies from many ports, or grow the table of hellos', () => {
+    const limiter = new HelloLimiter();
+    const answered = numbers(100).filter((port) => limiter.allows('first', { host: 'outsider', port: +port }, 0));
+    const member = { host: 'member', port: 1 };
+    expect([answered.length, limiter.allows('first', member, 0)]).toEqual([4, true]);
+    expect(numbers(LIMITS.recentHellos).every((nonce) => limiter.allows(nonce, member, 0))).toBe(true);
+    // Only the oldest hello has been forgotten.
+    expect([limiter.allows('0', member, 0), limiter.allows('first', member, 0)]).toEqual([false, true]);
   });
 
   test('cannot connect a node to itself by reflecting its datagrams', () => {

@@ -28,6 +28,8 @@ export const LIMITS = {
   handshakeBytes: 16_777_216,
   /** Maximum number of handshakes that a node accepts within 20 seconds. It stores each one to detect replays. */
   recentHandshakes: 65_536,
+  /** Number of authentic encryption hellos that a node remembers, so that it can limit its replies to their copies. */
+  recentHellos: 4_096,
   /**
    * Maximum length of a node name or a file name, in UTF-8 bytes. Every Status carries node names, so this limit keeps
    * each entry of the version vector within a few hundred bytes.

@@ -11,7 +11,7 @@
 //
 // Invariants:
 //
-// - Only this node's own packets and a fresh, authentic datagram change any state.
+// - Only this node's own packets and a fresh, authentic datagram change a channel or a session.
 // - Datagrams are accepted only from an address at which their sender has completed a handshake. A copy from any other
 //   address is dropped before it reaches the replay window, so the original is still accepted.
 
@@ -27,7 +27,8 @@ import { checkClusterHeader, encryptedKindOf } from '../cluster-header.js';
 import type { WirePacket } from '../codec.js';
 import { type EncryptionOptions, validateClusterKeys } from './cipher-suite.js';
 import { DATA_HEADER_BYTES, PREFIX_BYTES, readUint32 } from './format.js';
-import { CONFIRMATION_HEADER_BYTES, type Confirmation, Handshaker, type Hello, type HelloReply } from './handshake.js';
+import { type Confirmation, Handshaker, type Hello, type HelloReply } from './handshake.js';
+import { HELLO_RENEWAL_MS } from './hello-limiter.js';
 import type { ClusterKey, EncryptedSession } from './session.js';
 
 /** Time for which an acknowledgment waits for a packet that makes it unnecessary. */
@@ -82,7 +83,9 @@ interface PendingPacket {
 
 /** A handshake that this node has started. It sends `hello` until it has a `confirmation` to send. */
 interface Handshake {
-  readonly hello: Hello;
+  hello: Hello;
+  /** Time at which `hello` must be replaced, because the responder will soon treat it as a replay. */
+  renewAt: number;
   /** A reply that waits for `RELAY_DELAY_MS`. */
   relayedReply?: HelloReply;
   confirmation?: Confirmation;
@@ -210,7 +213,10 @@ export class EncryptionLayer implements Timer {
     if (this.context.now - session.heardAt > SESSION_IDLE_MS && session !== channel.current) return 'no-session';
     if (channel.peer.host !== from.host || channel.peer.port !== from.port)
       return kind === 'confirmation' ? 'no-session' : this.onOtherAddress(datagram, from, session);
-    const plaintext = session.open(datagram, kind === 'confirmation' ? CONFIRMATION_HEADER_BYTES : DATA_HEADER_BYTES);
+    const plaintext =
+      kind === 'confirmation'
+        ? this.handshaker.openConfirmation(datagram, session)
+        : session.open(datagram, DATA_HEADER_BYTES);
     if (typeof plaintext === 'string') return plaintext;
     if (kind === 'confirmation') this.acknowledge(channel, session);
     this.onAuthentic(channel, session, kind === 'data');
@@ -230,7 +236,7 @@ export class EncryptionLayer implements Timer {
   }
 
   private onHello(hello: Uint8Array, from: Peer): Uint8Array | DropReason {
-    const reply = this.handshaker.answerHello(hello, formatAddress(from), this.keys, this.context.now);
+    const reply = this.handshaker.answerHello(hello, from, this.keys, this.context.now);
     if (typeof reply === 'string') return reply;
     this.options.transmit(reply, from, undefined);
     return NO_PLAINTEXT;
@@ -349,21 +355,25 @@ export class EncryptionLayer implements Timer {
 
   private startHandshake(channel: Channel, retryUntil: number): Handshake {
     const hello = this.handshaker.createHello(this.keys[0] as ClusterKey);
-    channel.handshake = { hello, attempts: 0, retryAt: this.context.now, retryUntil };
+    const { now } = this.context;
+    channel.handshake = { hello, renewAt: now + HELLO_RENEWAL_MS, attempts: 0, retryAt: now, retryUntil };
     return channel.handshake;
   }
 
   /** Sends the datagram that a handshake is due to send. */
   private retry(channel: Channel, handshake: Handshake): void {
-    const { hello, relayedReply, confirmation, attempts } = handshake;
+    const { relayedReply, confirmation, attempts } = handshake;
     if (confirmation === undefined && relayedReply !== undefined) return this.confirm(channel, handshake, relayedReply);
     // The cookie may have expired, or the responder may have restarted.
     if (confirmation !== undefined && attempts >= RETRY_INTERVALS_MS.length)
       return this.retry(channel, this.startHandshake(channel, handshake.retryUntil));
     const interval = RETRY_INTERVALS_MS[Math.min(handshake.attempts++, RETRY_INTERVALS_MS.length - 1)] as number;
     handshake.retryAt = this.context.now + interval;
-    // Each confirmation has a new counter, so the responder can acknowledge a retransmission and ignore a replay.
-    const datagram = confirmation?.session.seal(NO_PLAINTEXT, confirmation.header) ?? hello.datagram;
+    if (confirmation === undefined && this.context.now >= handshake.renewAt) {
+      handshake.hello = this.handshaker.createHello(handshake.hello.key);
+      handshake.renewAt = this.context.now + HELLO_RENEWAL_MS;
+    }
+    const datagram = confirmation ? this.handshaker.sealConfirmation(confirmation) : handshake.hello.datagram;
     this.options.transmit(datagram, channel.peer, undefined);
   }
 

@@ -2,7 +2,7 @@
 //
 //   hello:         0x07 0x02 | name length | cluster name | initiator's nonce | padding | MAC
 //   hello reply:   0x07 0x03 | responder's nonce | cookie | address digest | MAC
-//   confirmation:  0x07 0x04 | responder's nonce | initiator's nonce | cookie | recovery flag | counter | tag
+//   confirmation:  0x07 0x04 | responder's nonce | initiator's nonce | cookie | recovery flag | counter | tag | MAC
 //   data:          0x07 0x05 | session ID | counter | encrypted GossipPacket | tag
 //
 // A nonce consists of 16 fresh random bytes and the 8 random bytes that identify the sender's process. Its first four
@@ -26,7 +26,8 @@ const SESSION_ID_BYTES = 4;
 export const HELLO_REPLY_BYTES = PREFIX_BYTES + NONCE_BYTES + COOKIE_BYTES + ADDRESS_DIGEST_BYTES + TAG_BYTES;
 /** Size of a hello without its cluster header. With the shortest header, a hello is as large as its reply. */
 export const HELLO_BODY_BYTES = HELLO_REPLY_BYTES - 4;
-export const CONFIRMATION_BYTES = PREFIX_BYTES + 2 * NONCE_BYTES + COOKIE_BYTES + 1 + COUNTER_BYTES + TAG_BYTES;
+export const CONFIRMATION_HEADER_BYTES = PREFIX_BYTES + 2 * NONCE_BYTES + COOKIE_BYTES + 1 + COUNTER_BYTES;
+const CONFIRMATION_BYTES = CONFIRMATION_HEADER_BYTES + 2 * TAG_BYTES;
 export const DATA_HEADER_BYTES = PREFIX_BYTES + SESSION_ID_BYTES + COUNTER_BYTES;
 /** Number of bytes that encryption adds to a packet. The datagram has no other cluster header. */
 export const ENCRYPTION_OVERHEAD_BYTES = DATA_HEADER_BYTES + TAG_BYTES;

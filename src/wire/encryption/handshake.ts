@@ -1,21 +1,29 @@
 // Creates and verifies the three datagrams of a handshake, and derives the keys of a session. The layout is in
 // format.ts, and encryption-layer.ts decides when to send each datagram.
 //
-// Anyone can replay a hello, so the responder stores nothing for it. As in DTLS 1.3 (RFC 9147, section 5.1), the reply
+// Anyone can replay a hello, so the responder keeps no session state. As in DTLS 1.3 (RFC 9147, section 5.1), the reply
 // carries a cookie that the confirmation must return. The cookie is a MAC of both nonces, the initiator's address and
 // the time, under a secret that never leaves the process. It is therefore useless from another address, at another
 // member, after a restart and after a short time.
 //
-// Invariant: a cookie creates at most one session. A second session would have the same keys and reuse its counters.
+// A replayed hello yields a valid cookie, so the cookie does not show that the sender has the cluster key. Like a hello,
+// a confirmation therefore ends with a MAC under the hello key.
+//
+// Invariants:
+//
+// - The responder verifies that MAC before it does any other work for a hello or a confirmation.
+// - A cookie creates at most one session. A second session would have the same keys and reuse its counters.
 
 import { toHex } from '../../core/hashing/hash.js';
+import { formatAddress } from '../../core/protocol/address.js';
+import type { Peer } from '../../core/protocol/context.js';
 import type { DropReason } from '../../core/protocol/events.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import { CLUSTER_MARKER } from '../cluster-header.js';
 import { type CipherSuite, CLUSTER_KEY_BYTES, TAG_BYTES } from './cipher-suite.js';
 import {
   ADDRESS_DIGEST_BYTES,
-  CONFIRMATION_BYTES,
+  CONFIRMATION_HEADER_BYTES,
   COOKIE_BYTES,
   EncryptedFormat,
   FRESH_BYTES,
@@ -25,11 +33,11 @@ import {
   PROCESS_ID_BYTES,
   readUint32,
 } from './format.js';
+import { HelloLimiter } from './hello-limiter.js';
 import { type ClusterKey, EncryptedSession } from './session.js';
 
 /** A cookie is valid in the period in which it was issued and in the next period. In milliseconds. */
 const COOKIE_PERIOD_MS = 10_000;
-export const CONFIRMATION_HEADER_BYTES = CONFIRMATION_BYTES - TAG_BYTES;
 
 /** A hello that this node has created. */
 export interface Hello {
@@ -52,6 +60,7 @@ export class Handshaker {
   private readonly cookieSecret: Uint8Array;
   /** The sessions that were accepted recently, by ID, with the time by which each cookie has expired. Oldest first. */
   private readonly usedCookies = new Map<number, number>();
+  private readonly hellos = new HelloLimiter();
 
   constructor(
     private readonly crypto: CipherSuite,
@@ -75,13 +84,15 @@ export class Handshaker {
     return { key, nonce, datagram: concatenate(body, this.crypto.mac(key.helloKey, body)) };
   }
 
-  /** Returns the reply to a hello, or the reason for dropping the hello. Changes no state. */
-  answerHello(hello: Uint8Array, from: string, keys: readonly ClusterKey[], now: number): Uint8Array | DropReason {
+  /** Returns the reply to a hello, or the reason for dropping the hello. */
+  answerHello(hello: Uint8Array, source: Peer, keys: readonly ClusterKey[], now: number): Uint8Array | DropReason {
     const key = keys.find((each) => this.hasValidMac(hello, each, []));
     if (key === undefined) return 'wrong-key';
     const theirs = hello.subarray(-HELLO_BODY_BYTES, NONCE_BYTES - HELLO_BODY_BYTES);
     // A node that answered its own reflected hello would open a session with itself at the reflector's address.
     if (isSameSecret(theirs.subarray(FRESH_BYTES), this.processId)) return 'own-address';
+    if (!this.hellos.allows(toHex(theirs.subarray(0, FRESH_BYTES)), source, now)) return 'replayed';
+    const from = formatAddress(source);
     const ours = this.createNonce();
     const body = concatenate(
       [CLUSTER_MARKER, EncryptedFormat.helloReply],
@@ -112,22 +123,32 @@ export class Handshaker {
     return { session, header: concatenate(prefix, reply.nonce, hello.nonce, reply.cookie, [Number(isRecovery)]) };
   }
 
+  /** Returns the next confirmation. Each has a new counter, so the responder can tell a retransmission from a replay. */
+  sealConfirmation({ session, header }: Confirmation): Uint8Array {
+    const body = session.seal(new Uint8Array(0), header);
+    return concatenate(body, this.crypto.mac(session.parameters.key.helloKey, body));
+  }
+
+  /** Opens a confirmation for an existing session. Returns its empty plaintext, or the reason for dropping it. */
+  openConfirmation(datagram: Uint8Array, session: EncryptedSession): Uint8Array | DropReason {
+    return this.hasValidMac(datagram, session.parameters.key, []) ? openWithoutMac(datagram, session) : 'forged';
+  }
+
   /** Returns the responder's session for the first confirmation that arrives, or the reason for dropping it. */
   accept(datagram: Uint8Array, from: string, keys: readonly ClusterKey[], now: number): EncryptedSession | DropReason {
+    const key = keys.find((each) => this.hasValidMac(datagram, each, []));
+    if (key === undefined) return 'forged';
     const cookieAt = PREFIX_BYTES + 2 * NONCE_BYTES;
     const nonces = datagram.subarray(PREFIX_BYTES, cookieAt);
     const cookie = datagram.subarray(cookieAt, cookieAt + COOKIE_BYTES);
     if (![now, now - COOKIE_PERIOD_MS].some((at) => isSameSecret(cookie, this.cookieFor(nonces, from, at))))
       return 'no-session';
     if (this.usedCookies.has(readUint32(nonces, 0))) return 'replayed';
-    for (const key of keys) {
-      const [ours, theirs] = [nonces.subarray(0, NONCE_BYTES), nonces.subarray(NONCE_BYTES)];
-      const session = this.createSession(key, ours, theirs, 'responder', now);
-      if (typeof session.open(datagram, CONFIRMATION_HEADER_BYTES) === 'string') continue;
-      session.isRecovery = datagram[cookieAt + COOKIE_BYTES] === 1;
-      return this.useCookie(session.parameters.id, now) ? session : 'busy';
-    }
-    return 'forged';
+    if (!this.useCookie(readUint32(nonces, 0), now)) return 'busy';
+    const [ours, theirs] = [nonces.subarray(0, NONCE_BYTES), nonces.subarray(NONCE_BYTES)];
+    const session = this.createSession(key, ours, theirs, 'responder', now);
+    session.isRecovery = datagram[cookieAt + COOKIE_BYTES] === 1;
+    return typeof openWithoutMac(datagram, session) === 'string' ? 'forged' : session;
   }
 
   /** Records that a cookie has been used. Returns false if there is no room, because no valid cookie may be evicted. */
@@ -194,6 +215,10 @@ export class Handshaker {
 export interface Confirmation {
   readonly session: EncryptedSession;
   readonly header: Uint8Array;
+}
+
+function openWithoutMac(confirmation: Uint8Array, session: EncryptedSession): Uint8Array | DropReason {
+  return session.open(confirmation.subarray(0, -TAG_BYTES), CONFIRMATION_HEADER_BYTES);
 }
 
 const encoder = new TextEncoder();
